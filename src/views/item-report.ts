@@ -89,6 +89,7 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
     const own = named.flatMap(({ about, finding }) => (about.includes(item) ? finding : []));
     const shared = wait === undefined || wait.step === stepOf(sorted[at + 1]) ? [] : [wait.reason, wait.step];
     const notes = [
+      ...(item.needs === undefined || item.state === 'reverted' ? [] : [`needs ${formatNeeds(item)}`]),
       ...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
       ...(item.pullRequest === undefined ? [] : [item.pullRequest]),
       ...shared,
@@ -164,8 +165,15 @@ export function listSharedCommitRows(items: readonly ItemJson[], tasks: readonly
 }
 
 /** Why an item without commits has none, as a clause. */
-export function whyNoCommit({ of, state }: ItemJson): string {
+export function whyNoCommit(item: ItemJson): string {
+  const { needs, of, state } = item;
+  if (needs !== undefined && state === 'done') return `it has no commit, because ${formatNeeds(item)} does its work`;
   return `it has no commit, and ${state === 'duplicate' ? `is a duplicate of ${of}` : `its state is ${state}`}`;
+}
+
+/** The commits that an item needs, such as `groundwork (1a2b3c4d), item-3 (5e6f7a8b)`. */
+function formatNeeds({ needs = [] }: ItemJson): string {
+  return [...new Set(needs.map((one) => `${one.item ?? 'groundwork'} (${formatCommits([one])})`))].join(', ');
 }
 
 /** The abbreviated ids of an item's commits. */

@@ -47,12 +47,15 @@ function isSettled({ delivery, state }: ItemJson): boolean {
   return state === 'duplicate' || state === 'no-change' || (state === 'done' && delivery !== 'skipped');
 }
 
-/** The items on whose tasks those of `item` depend. A task with several items does not show which of them is needed. */
+/** The items that `item` needs, and those on whose tasks its own depend. A task with several items does not show which of them is needed. */
 function findAwaitedItems(item: ItemJson, { dependencies, items }: BacklogWork): ReadonlySet<string> {
   const earlier = new Set(item.tasks);
   for (const task of earlier) for (const before of dependencies?.get(task) ?? []) earlier.add(before);
   const owners = [...earlier].map((task) => items.filter(({ tasks }) => tasks.includes(task)).map(({ id }) => id));
-  return new Set(owners.filter((ids) => ids.length === 1).flat());
+  return new Set([
+    ...owners.filter((ids) => ids.length === 1).flat(),
+    ...(item.needs ?? []).flatMap((one) => one.item ?? []),
+  ]);
 }
 
 /** Whether `item` may be the original of `duplicate`, and has no commit of its own or shares one with it. */

@@ -1,6 +1,7 @@
 /** Finds the work on an unmet item that the result does not have. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { isNeeded, listNeededCommits } from '#consensus/tasks/goal/item-needs.ts';
 import { commitOf, type RunPlace, taskBranch } from '#work/git/place.ts';
 import { fetchObjects } from '#work/git/remote-refs.ts';
 import { findWork } from '#work/worktree/diff/task-work.ts';
@@ -18,13 +19,15 @@ export async function listRemovedWork({ item, run }: FoundItem): Promise<readonl
   const place = { ...worktrees, run: record.id };
   const remote = worktrees.pullRequest?.remote ?? worktrees.remote;
   const commands: string[] = [];
-  for (const { commit } of item.commits ?? []) {
+  const tasks = await run.tasks();
+  const groundwork = listNeededCommits(item.id, tasks).filter(
+    (one) => one.item === undefined && !isNeeded(one.commit, record.goal?.items ?? []),
+  );
+  for (const { commit } of [...groundwork, ...(item.commits ?? [])]) {
     if (await obtainCommit(place, { commit, remote })) commands.push(`git show --first-parent -m ${commit}`);
     else context.warn(`commit ${commit.slice(0, 12)} of ${item.id} is gone, so the follow-up starts without it`);
   }
-  for (const { commit: logged, id } of (await run.tasks()).filter(
-    (one) => item.tasks.includes(one.id) && !one.merged,
-  )) {
+  for (const { commit: logged, id } of tasks.filter((one) => item.tasks.includes(one.id) && !one.merged)) {
     const commit = (await commitOf(place, `refs/heads/${taskBranch(record.id, id)}`)) ?? logged;
     const work = await findWork({ id, commit, worktree: (await run.spec(id))?.worktree ?? null }, place.repository);
     if (work?.start != null && work.start !== commit) commands.push(`git diff ${work.start} ${commit}`);

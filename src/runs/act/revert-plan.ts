@@ -33,6 +33,7 @@ import { checkRevertible, revertSpec } from './revert-task.ts';
 export interface PlannedRevert {
   /** The full id of the merged task, or `RUN/ITEM`. */
   readonly reverts: string;
+  readonly items: RevertTarget['items'];
   readonly sources: RevertTarget['sources'];
   /** The tasks that depend on the merged task, with full ids. */
   readonly dependents: readonly Pick<TaskJson, 'id' | 'state'>[];
@@ -58,7 +59,7 @@ export async function planRevert(project: Project, name: string, runName?: strin
   const [origin, tasks] = [named.run, markReverted(await project.tasks())];
   await checkNotPending(project, named);
   const target = selectWork(named, tasks);
-  const { sources, task } = target;
+  const { items, sources, task } = target;
   const run = origin.record && (await latestRun(project, origin.record, tasks));
   const spec = await origin.spec(task.id);
   const runId = run?.id ?? null;
@@ -85,7 +86,7 @@ export async function planRevert(project: Project, name: string, runName?: strin
     },
   );
   const dependents = target.dependents.map(({ id, state }) => ({ id, state }));
-  const plan = { reverts: target.name, sources, dependents, spec: revert, run };
+  const plan = { reverts: target.name, items, sources, dependents, spec: revert, run };
   if (isNewRun) {
     const newRun = await planRevertRun(context, revert, run);
     return { ...plan, newRun, destination: destinationAfter(run, newRun) };

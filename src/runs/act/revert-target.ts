@@ -5,6 +5,7 @@ import { listIssueSources } from '#base/values/issue-source.ts';
 import { collectItems, listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
 import { type ItemCommit, type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
 import { listKeptCommits, undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
+import { isGroundwork, isNeeded, withDependents } from '#consensus/tasks/goal/item-needs.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
 import { isRevert } from '#consensus/tasks/task/reverts.ts';
 import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
@@ -19,8 +20,8 @@ import type { FoundTask } from '../project/project.ts';
 export interface RevertTarget {
   /** The task, or for an item the one with its first commit. The revert gets its settings. */
   readonly task: TaskJson;
-  /** The bare id of the item, if only that is reverted. */
-  readonly item?: string;
+  /** The bare ids of the named item and of those that need it. Empty if a whole task is reverted. */
+  readonly items: readonly string[];
   /** The full id of the task, or `RUN/ITEM`. */
   readonly name: string;
   /** The tasks that depend on a task. */
@@ -36,7 +37,7 @@ export function selectWork(named: FoundItem | FoundTask, tasks: readonly TaskJso
   return 'item' in named ? selectItem(named, tasks) : selectTask(named, tasks);
 }
 
-/** The commits of a task, except those of items that are reverted or taken out already. */
+/** The commits of a task, except those of items that are reverted or taken out already, and of their groundwork. */
 function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJson[]): RevertTarget {
   if (task.takesOut !== undefined && task.merged && !undoesMergedWork(task, record?.goal?.items)) {
     const remedy = anotherTry(qualifiedId(task.runId ?? '', task.takesOut[0] ?? ''));
@@ -57,7 +58,9 @@ function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJs
   checkNotFolded(task, merged);
   // The revert of a revert restores the work, also if a fold has dropped both.
   const dropped = isRevert(task) || task.revertedBy ? [] : (task.parts ?? []).filter(({ isRemoved }) => isRemoved);
-  undone.push(...dropped.map(({ commit }) => commit));
+  const standing = merged.filter(({ id }) => !reverted.has(id));
+  const unneeded = (task.parts ?? []).filter((part) => isGroundwork(part) && !isNeeded(part.commit, standing));
+  undone.push(...[...dropped, ...(task.revertedBy ? [] : unneeded)].map(({ commit }) => commit));
   const commits = listMergedCommits(task).filter(
     (commit) => !undone.includes(commit) && (hasCommit(commit, inResult) || !hasCommit(commit, merged)),
   );
@@ -68,6 +71,7 @@ function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJs
   );
   return {
     task,
+    items: [],
     name: task.id,
     dependents: dependentsOf(task.id, tasks),
     commits: commits.map((commit) => ({ commit, task })),
@@ -88,7 +92,10 @@ function checkNotFolded(task: TaskJson, items: readonly ItemJson[]): void {
   );
 }
 
-/** The commits of an item that are still in the result. It is refused if another item has work in one of them. */
+/**
+ * The commits that the result still has of an item, of the items that need it, and of their groundwork. It is refused if another
+ * item has work in one of them.
+ */
 function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly TaskJson[]): RevertTarget {
   const name = qualifiedId(record.id, named.id);
   const ofRun = tasks.filter(({ runId }) => runId === record.id);
@@ -99,20 +106,35 @@ function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly
     const task = tasks.find((one) => one.id === qualifiedId(record.id, id));
     return task === undefined ? [] : { commit, task };
   });
-  const commits = all.filter(({ task }) => task.revertedBy === undefined);
-  const own = listRevertedItems(record.id, tasks).find(({ id }) => id === item.id)?.by;
-  const by = own ?? (commits.length === 0 ? all[0]?.task.revertedBy : undefined);
+  const first = all.find(({ task }) => task.revertedBy === undefined);
+  const reverted = listRevertedItems(record.id, tasks);
+  const by = reverted.find(({ id }) => id === item.id)?.by ?? (first ? undefined : all[0]?.task.revertedBy);
   if (by !== undefined) throw alreadyReverted(name, by);
-  const [first] = commits;
-  if (first === undefined) throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item)}`);
+  if (first === undefined) {
+    const doer = item.needs?.findLast((one) => one.item)?.item;
+    const remedy = doer ? `; to revert both, run: raft-manager task revert ${qualifiedId(record.id, doer)}` : '';
+    throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item)}${remedy}`);
+  }
+  const standing = items.filter(({ id, state }) => state !== 'reverted' && !reverted.some((one) => one.id === id));
+  const leaving = withDependents([item], standing);
+  const ids = leaving.items.map(({ id }) => id);
+  const commits = ofRun
+    .filter(({ merged, revertedBy }) => merged && revertedBy === undefined)
+    .toSorted((one, other) => (one.finishedIndex ?? Infinity) - (other.finishedIndex ?? Infinity))
+    .flatMap((task) => listMergedCommits(task).map((commit) => ({ commit, task })))
+    // A repair that is folded has the commit of an earlier task.
+    .filter(
+      ({ commit }, at, list) => leaving.commits.has(commit) && list.findIndex((one) => one.commit === commit) === at,
+    );
+  const staying = items.filter(({ id }) => !ids.includes(id));
   for (const { commit, task } of commits) {
-    const others = listSharingItems({ ...item, commits: [{ commit, task: task.id }] }, items);
+    const others = listSharingItems({ ...item, commits: [{ commit, task: task.id }] }, staying);
     if (others.length === 0) continue;
     const cause = `it shares commit ${commit.slice(0, 12)} with ${namesText(others.map(({ id }) => id))}`;
     const remedy = `to revert all of its task, run: raft-manager task revert ${task.id}`;
     throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${cause}; ${remedy}`);
   }
-  return { task: first.task, item: item.id, name, dependents: [], commits, sources: listIssueSources([item]) };
+  return { task: first.task, items: ids, name, dependents: [], commits, sources: listIssueSources(leaving.items) };
 }
 
 /** The `items` of a run with `tasks`, without the commits whose work on them the run has taken out. */

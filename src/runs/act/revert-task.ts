@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { markReverted, revertSourceOf, withoutRevert } from '#consensus/tasks/task/reverts.ts';
+import { listRevertedItemIds, markReverted, revertSourceOf, withoutRevert } from '#consensus/tasks/task/reverts.ts';
 import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import { isFinished, isPrompt, isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -22,7 +22,7 @@ const MAX_STEM_CHARS = 52;
  * @throws SwarmError WRONG_STATE if the task is not merged, is reverted, or has an unfinished revert.
  */
 export function checkRevertible(
-  { item, task }: Pick<RevertTarget, 'item' | 'task'>,
+  { items, task }: Pick<RevertTarget, 'items' | 'task'>,
   tasks: readonly TaskJson[],
   openRun?: string,
 ): void {
@@ -37,17 +37,20 @@ export function checkRevertible(
   // A failed task keeps its run from landing until it is retried or dropped.
   const isOpen = (revert: TaskJson): boolean =>
     revert.state === 'failed' && openRun !== undefined && revert.runId === openRun;
+  // The revert of other items may include one of these.
+  const findItem = (other: TaskJson): string | undefined =>
+    other.source?.startsWith(`revert:${task.runId}/`)
+      ? listRevertedItemIds(other).find((one) => items.includes(one))
+      : undefined;
   const pending = tasks
-    .filter(
-      (other) => [revertSourceOf(task), revertSourceOf(task, item)].includes(other.source ?? '') && other.id !== id,
-    )
+    .filter((other) => (other.source === revertSourceOf(task) || findItem(other)) && other.id !== id)
     .find((revert) => !isFinished(revert.state) || isOpen(revert));
   if (pending === undefined) return;
-  const message = `${item ?? id} is already being reverted by ${pending.id}, which is ${pending.state}; see "raft-manager ${isSettled(pending.state) ? 'review' : `task show ${pending.id}`}"`;
+  const message = `${findItem(pending) ?? items[0] ?? id} is already being reverted by ${pending.id}, which is ${pending.state}; see "raft-manager ${isSettled(pending.state) ? 'review' : `task show ${pending.id}`}"`;
   throw new SwarmError('WRONG_STATE', message);
 }
 
-export interface TaskToRevert extends Pick<RevertTarget, 'item' | 'task'> {
+export interface TaskToRevert extends Pick<RevertTarget, 'items' | 'task'> {
   readonly spec: TaskSpec & { readonly worktree: WorktreeSpec };
   /** The commits that added the work to the result, newest first, and the subject of the revert. */
   readonly commits: readonly string[];
@@ -60,10 +63,10 @@ export interface TaskToRevert extends Pick<RevertTarget, 'item' | 'task'> {
  * receives the revert.
  */
 export function revertSpec(
-  { commits, item, spec, subject, task }: TaskToRevert,
+  { commits, items, spec, subject, task }: TaskToRevert,
   { hasAgent, taken }: { readonly hasAgent: boolean; readonly taken: ReadonlySet<string> },
 ): TaskSpec {
-  const stem = `revert-${(item ?? bareId(task.id)).slice(0, MAX_STEM_CHARS)}`;
+  const stem = `revert-${(items[0] ?? bareId(task.id)).slice(0, MAX_STEM_CHARS)}`;
   let id = stem;
   for (let number = 2; taken.has(id); number++) id = `${stem}-${number}`;
   const { env, envFrom, maxCostMicros, maxTokens, maxTurns, model, requires, retries, stallMs, timeoutMs } = spec;
@@ -73,11 +76,11 @@ export function revertSpec(
   const command = `git revert --no-commit -m 1 ${commits.join(' ')}`;
   const added = `commit${earlier.length === 0 ? '' : 's'} ${commits.join(', ')}`;
   const prompt = [
-    `Revert ${item ?? `task ${bareId(task.id)}`}, which ${added} added. Undo its changes and keep all later work.`,
+    `Revert ${items.join(', ') || `task ${bareId(task.id)}`}, which ${added} added. Undo its changes and keep all later work.`,
     `If the worktree does not have the revert yet, start with: ${command}`,
   ].join('\n');
   return present({
-    ...{ id, title: subject, source: revertSourceOf(task, item), priority: 'critical' as const, dependsOn: [] },
+    ...{ id, title: subject, source: revertSourceOf(task, ...items), priority: 'critical' as const, dependsOn: [] },
     ...{ env, envFrom, requires, retries, timeoutMs, ...sandboxSpecOf(spec) },
     ...(hasAgent && isSafe ? { prompt, maxCostMicros, maxTokens, maxTurns, model, stallMs } : { run: command }),
     worktree: {

@@ -52,8 +52,13 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
   const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
   const added = await run.add(addition, { resume: 'always' });
   const found = await project.task(added.result.taskIds[0] ?? spec.id);
-  const warnings = [...warningsAfter(added, found.run), ...issueWarnings(plan)];
+  const warnings = [...warningsAfter(added, found.run), ...itemWarnings(plan), ...issueWarnings(plan)];
   return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
+}
+
+/** Names the items that are reverted because they need the one that the user has named. */
+function itemWarnings({ items: [named, ...others] }: PlannedRevert): readonly string[] {
+  return others.map((id) => `${id} needs ${named}, and is reverted with it`);
 }
 
 /** Names the issues of the reverted work, because a revert does not reopen one that it has closed. */

@@ -7,9 +7,11 @@ import { clip, listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
+import { withDependents } from '#consensus/tasks/goal/item-needs.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
 import { markReverted } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { removalPrompt } from '#prompts/removal.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import type { RunStore } from '../read/run-store.ts';
@@ -26,17 +28,31 @@ interface Removal extends Pick<Workplace, 'findReverted'> {
 }
 
 /**
- * Builds the task with the id and the settings of `model`. It is a revert by git, unless an item that stays has work in one
- * of the commits. A coder then removes the rest by hand, as it does after a conflict.
+ * Builds the task with the id and the settings of `model`. It also takes out the items that need one of `items`, and their
+ * groundwork. It is a revert by git, unless an item that stays has work in one of the commits. A coder then removes the rest by
+ * hand, as it does after a conflict.
  */
-export async function planRemoval(model: TaskSpec, { findReverted, items, others, store }: Removal): Promise<TaskSpec> {
+export async function planRemoval(
+  model: TaskSpec,
+  { findReverted, items: due, others, store }: Removal,
+): Promise<TaskSpec> {
   const { gate: _gate, prompt: _prompt, role: _role, worktree: settings, ...spec } = model;
   invariant(settings !== undefined, 'only a run in worktrees has work to take out');
   const all = markReverted(await store.tasks());
+  // The run never takes out what has landed.
+  const unlanded = new Set<string>(all.flatMap(({ id, isLanded }) => (isLanded ? [] : bareId(id))));
+  const inResult = (item: ItemJson): ItemJson => ({
+    ...item,
+    commits: listKeptCommits(item, all),
+    needs: item.needs?.filter(({ task }) => unlanded.has(task)) ?? [],
+  });
+  const { commits: own, items } = withDependents(due.map(inResult), others.map(inResult));
   const takesOut = items.map(({ id }) => id);
-  const commitsOf = (some: readonly ItemJson[]): ReadonlySet<string> =>
-    new Set(some.flatMap((item) => listKeptCommits(item, all).map(({ commit }) => commit)));
-  const [own, staying] = [commitsOf(items), commitsOf(others.filter(({ id }) => !takesOut.includes(id)))];
+  const staying = new Set(
+    others
+      .flatMap((item) => (takesOut.includes(item.id) ? [] : listKeptCommits(item, all)))
+      .map(({ commit }) => commit),
+  );
   const merged = await describeCommits(own, { all, store });
   const commits = merged.map(({ commit }) => commit).reverse();
   const shared = commits.filter((commit) => staying.has(commit));

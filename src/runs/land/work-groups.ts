@@ -3,19 +3,23 @@
 import { listParts } from '#consensus/tasks/goal/folds.ts';
 import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
 import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
+import { isGroundwork, isNeeded } from '#consensus/tasks/goal/item-needs.ts';
 import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
 import type { PastPullFacts } from '#consensus/tasks/issue/record.ts';
 import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import { isRevert, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import type { MergedPart } from '#consensus/tasks/task/division.ts';
+import { isRevert, listRevertedItemIds, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 
 /** Commits that go into one pull request. */
 export interface WorkGroup {
-  /** What the commits are for: the ids of items, or else of their task. */
+  /** What the commits are for: the ids of items, or else of their task, or the name of groundwork. */
   readonly names: readonly string[];
   /** The ids of the commits, oldest first. */
   readonly commits: readonly string[];
+  /** The ids of the commits that its items are known to need. */
+  readonly needs?: readonly string[];
   readonly tasks: readonly TaskJson[];
   /** The open pull requests that have some of them. */
   readonly pulls: readonly ItemPull[];
@@ -26,6 +30,8 @@ export interface WorkGroup {
   /** Whether they have something to propose. Other commits are proposed only with those that need them. */
   readonly isDue: boolean;
 }
+
+type Standing = 'gone' | 'idle' | 'wanted' | 'withheld';
 
 export interface ResultFacts {
   readonly runId: string;
@@ -68,6 +74,10 @@ export function groupWork(facts: ResultFacts): {
     const isWithheld = standings.includes('withheld');
     return {
       ...{ names, commits: own.map(({ id }) => id), tasks: own.map(({ task }) => task), pulls: homes, undoesMerged },
+      needs:
+        facts.goal.items
+          ?.flatMap(({ id, needs = [] }) => (names.includes(id) ? needs : []))
+          .map(({ commit }) => commit) ?? [],
       obstacle: refusal ? `was rejected in ${refusal.url}` : isWithheld ? 'is not done' : undefined,
       isDue: isNew && !isWithheld && (standings.includes('wanted') || undoesMerged),
     };
@@ -81,21 +91,28 @@ export function hasCommit({ commits }: ItemPull, id: string): boolean {
 
 /** The commits that tasks have added, by their ids, each with what it is for. A revert or a removal is for what it undoes. */
 function describeCommits({ goal: { items = [] }, tasks }: ResultFacts) {
-  const namesOf = (task: TaskJson, ids: readonly string[]): readonly string[] => {
-    if (!isRevert(task)) return task.takesOut ?? (ids.length > 0 ? ids : [bareId(task.id)]);
-    const [source, item] = task.source?.split('#') ?? [];
-    const undone = tasks.filter((other) => revertSourceOf(other) === source && other !== task);
-    if (item !== undefined || undone.length === 0) return [item ?? bareId(task.id)];
-    return undone.flatMap((other) => listParts(other, items).flatMap((part) => namesOf(other, part.items)));
+  const namesOf = (task: TaskJson, part: MergedPart): readonly string[] => {
+    if (isGroundwork(part)) return [nameGroundwork(part.commit)];
+    if (!isRevert(task)) return task.takesOut ?? (part.items.length > 0 ? listDoneBy(part) : [bareId(task.id)]);
+    const ids = listRevertedItemIds(task);
+    const undone = tasks.filter((other) => revertSourceOf(other) === task.source && other !== task);
+    if (undone.length === 0) return ids.length > 0 ? ids : [bareId(task.id)];
+    return undone.flatMap((other) => listParts(other, items).flatMap((one) => namesOf(other, one)));
   };
+  /** The items of a part, and the done ones whose work it does because they have no commit. */
+  const listDoneBy = ({ items: own, neededBy }: MergedPart): readonly string[] => [
+    ...own,
+    ...items.flatMap(({ commits, id, state }) => (!commits && state === 'done' && neededBy?.includes(id) ? id : [])),
+  ];
   const work = new Map<string, { readonly id: string; readonly names: readonly string[]; readonly task: TaskJson }>();
   for (const task of tasks.filter(({ merged }) => merged)) {
-    for (const { commit: id, items: ids } of listParts(task, items).filter(({ isRemoved }) => !isRemoved)) {
+    for (const part of listParts(task, items).filter(({ isRemoved }) => !isRemoved)) {
+      const id = part.commit;
       // After a fold, the commit of an item is also that of its repairs.
       const earlier = work.get(id);
       work.set(id, {
         id,
-        names: earlier ? [...earlier.names, ...ids] : namesOf(task, ids),
+        names: earlier ? [...earlier.names, ...listDoneBy(part)] : namesOf(task, part),
         task: earlier?.task ?? task,
       });
     }
@@ -103,15 +120,29 @@ function describeCommits({ goal: { items = [] }, tasks }: ResultFacts) {
   return work;
 }
 
+function nameGroundwork(commit: string): string {
+  return `groundwork ${commit.slice(0, 8)}`;
+}
+
 /** Whether the work of an item or a task is to be proposed, is no longer in the result, or must wait. */
-function findStanding(name: string, { goal, isFinal, tasks }: ResultFacts): 'gone' | 'idle' | 'wanted' | 'withheld' {
+function findStanding(name: string, facts: ResultFacts): Standing {
+  const { goal, isFinal, tasks } = facts;
   const item = goal.items?.find(({ id }) => id === name);
-  if (item === undefined) {
-    const isUndone = tasks.some(({ id, revertedBy }) => bareId(id) === name && revertedBy !== undefined);
-    return isUndone ? 'gone' : isFinal ? 'wanted' : 'idle';
-  }
+  if (item === undefined) return findOtherStanding(name, facts);
   if (item.state === 'reverted' || listKeptCommits(item, tasks).length === 0) return 'gone';
   return isFixedItem(item, goal) || (isFinal && item.state === 'done') ? 'wanted' : 'withheld';
+}
+
+/** The standing of a task or of groundwork. Groundwork is proposed only with the items that need it. */
+function findOtherStanding(name: string, facts: ResultFacts): Standing {
+  const { goal, isFinal, tasks } = facts;
+  const groundwork = tasks.flatMap(({ parts = [] }) => parts).find(({ commit }) => nameGroundwork(commit) === name);
+  if (groundwork !== undefined) {
+    const standing = goal.items?.filter(({ id }) => findStanding(id, facts) !== 'gone') ?? [];
+    return isNeeded(groundwork.commit, standing) ? 'idle' : 'gone';
+  }
+  if (tasks.some(({ id, revertedBy }) => bareId(id) === name && revertedBy !== undefined)) return 'gone';
+  return isFinal ? 'wanted' : 'idle';
 }
 
 /** The unions of the lists that have a name in common, directly or through others. */

@@ -2,6 +2,7 @@ import { MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import { listItemCommits } from '#consensus/tasks/goal/collect-items.ts';
+import { listNeededCommits } from '#consensus/tasks/goal/item-needs.ts';
 import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
 import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
 import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
@@ -69,7 +70,8 @@ function decided(archive: RunArchive, change: HeadChange): RunArchive {
   const items = goal?.items?.map((item) => {
     const own = work.filter(({ id }) => item.commits?.some(({ task }) => task === bareId(id)));
     const commits = listItemCommits(item.id, { state: 'done', tasks: own, work: own });
-    return { ...item, ...present({ commits }) };
+    const needed = work.filter(({ id }) => item.needs?.some(({ task }) => task === bareId(id)));
+    return { ...item, ...present({ commits, needs: item.needs && listNeededCommits(item.id, needed) }) };
   });
   const check = folded && goal?.check?.commit === from ? { ...goal.check, commit: to } : undefined;
   const run = { ...archive.run, ...(goal && { goal: { ...goal, ...present({ check, items }) } }) };
@@ -86,7 +88,7 @@ function withReading({ run, tasks }: RunArchive, { goneItems, merged }: TargetRe
   const part = tasks.filter(({ detail }) => (detail.finishedIndex ?? Infinity) <= (merged?.upTo ?? 0));
   const has = (name: string | undefined): boolean => part.some(({ spec }) => bareId(spec.id) === name);
   const kept = goal.items.filter(
-    ({ commits, takenOutBy }) => commits?.every(({ task }) => has(task)) && !has(takenOutBy),
+    ({ needs, commits = needs, takenOutBy }) => commits?.every(({ task }) => has(task)) && !has(takenOutBy),
   );
   return {
     ...run,

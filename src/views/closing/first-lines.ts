@@ -39,6 +39,10 @@ export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outco
     ...say(inState('pending'), 'is unfinished', 'are unfinished'),
     ...say(inState('reverted'), 'was reverted', 'were reverted'),
     ...listSharing(done).flatMap((some) => say(some, 'share a commit')),
+    ...done.flatMap((item) => {
+      const needed = items.filter(({ id }) => item.needs?.some((one) => one.item === id));
+      return needed.length === 0 ? [] : say([item], `needs ${nameItems(needed, markup)}`);
+    }),
     ...inState('duplicate').flatMap((item) =>
       say([item], `is a duplicate${item.of ? ` of ${markup.text(item.of)}` : ''}`),
     ),

@@ -150,7 +150,9 @@ const usage = record<Usage>(
 );
 const diffstat = record<Diffstat>({ files: natural, insertions: natural, deletions: natural });
 const archived = record<ArchivedFiles>({ location: text, files: natural, bytes: natural, paths: texts });
-const parts = list(record<MergedPart>({ commit: text, items: texts }, { amended: text, isRemoved: isTrue }));
+const parts = list(
+  record<MergedPart>({ commit: text, items: texts }, { amended: text, isRemoved: isTrue, neededBy: texts }),
+);
 const work = record<WorktreeResult>(
   { branch: text, merged: truth, verified: truth },
   { commit: text, parts, diffstat, archived, checks },
@@ -204,7 +206,7 @@ const requested = record<RequestedWork>(
       parts: list(
         record<PlannedPart>(
           { message: text, items: texts, lines: text },
-          { drafts: list(record<LineDraft>({ line: positive, text })), amended: text },
+          { drafts: list(record<LineDraft>({ line: positive, text })), amended: text, neededBy: texts },
         ),
       ),
     }),

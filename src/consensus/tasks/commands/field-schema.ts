@@ -56,6 +56,7 @@ export const mergedParts = z
     z.strictObject({
       commit: commitId,
       items: partItems,
+      neededBy: partItems.exactOptional(),
       amended: partMessage.exactOptional(),
       isRemoved: z.literal(true).exactOptional(),
     }),

@@ -300,12 +300,16 @@ function usesLevel14(command: TaskCommand): boolean {
 
 function usesFolds(command: TaskCommand): boolean {
   if ('folded' in command) return true;
-  const parts = [
-    ...(command.kind === 'decide-merge' ? command.tasks.flatMap((task) => task.parts ?? []) : []),
+  return listPartsIn(command).some((part) => 'amended' in part || 'drafts' in part || 'isRemoved' in part);
+}
+
+function listPartsIn(command: TaskCommand): readonly object[] {
+  const merged = command.kind === 'decide-merge' ? [...command.tasks, ...(command.folded ?? [])] : [];
+  return [
+    ...merged.flatMap((task) => task.parts ?? []),
     ...((command.kind === 'enqueue' && command.requested.division?.parts) || []),
     ...(('work' in command && command.work?.parts) || []),
   ];
-  return parts.some((part) => 'amended' in part || 'drafts' in part || 'isRemoved' in part);
 }
 
 function usesEvidence(command: TaskCommand): boolean {
@@ -322,6 +326,7 @@ function usesEvidence(command: TaskCommand): boolean {
 }
 
 function usesLevel15(command: TaskCommand): boolean {
+  if (listPartsIn(command).some((part) => 'neededBy' in part)) return true;
   if (command.kind === 'start-run' && 'planning' in command.plan) return true;
   if (tasksOf(command).some((spec) => 'sandboxPaths' in spec)) return true;
   if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;

@@ -37,6 +37,7 @@ const finishedWork = { commit: commitId, output, result: attemptResult.result, c
 const part = z.strictObject({
   message: partMessage,
   items: partItems,
+  neededBy: partItems.exactOptional(),
   lines: z.string().max(MAX_STATEMENT_CHARS),
   drafts: z
     .array(z.strictObject({ line: z.int().positive(), text: z.string().max(MAX_STATEMENT_CHARS) }))

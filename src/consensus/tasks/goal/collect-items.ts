@@ -11,7 +11,8 @@ import type { Criterion, CriterionVerdict, PlannedCriterion, RunGoal } from './g
 import { isPassing, LANDING_SOURCE } from './goal.ts';
 import type { ItemCommit, ItemJson, ItemOutcome } from './item.ts';
 import { formatAnswerSource, isItemAnswer, needsNoWork } from './item.ts';
-import { asGone, findDelivery, findGivingUp, isGone } from './item-delivery.ts';
+import { asGone, findDelivery, findGivingUp, isGone, listKeptCommits } from './item-delivery.ts';
+import { listNeededCommits } from './item-needs.ts';
 import { findItemRepairs } from './item-repairs.ts';
 
 /** The verdicts of a goal check, and the log index at which it began. */
@@ -60,7 +61,7 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
     work,
   });
   const outcome = verdict === undefined ? claimed : judgedOutcome(verdict);
-  const named = { id, title, ...present({ source: item?.source }) };
+  const named = { id, title, ...present({ source: item?.source, needs: listNeeds(id, all) }) };
   const ids = tasks.map((one) => bareId(one.id));
   if (goal.unfinished === undefined) {
     const commits = listItemCommits(id, { state: outcome.state, tasks, work });
@@ -80,6 +81,16 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const shown =
     delivery.delivery === undefined ? outcome : exemptOutcome({ ...delivery, isGivenUp }, { claimed, latest });
   return { ...named, ...shown, tasks: ids, ...present({ commits }), ...delivery };
+}
+
+/** The commits that the work on an item needs, unless that work has been undone. Undefined if there are none. */
+function listNeeds(id: string, all: readonly TaskJson[]): ItemJson['needs'] {
+  const needed = listNeededCommits(
+    id,
+    all.filter(({ abandoned }) => !abandoned),
+  );
+  const kept = needed.length === 0 ? [] : listKeptCommits({ id, commits: needed }, all);
+  return kept.length === 0 ? undefined : kept;
 }
 
 function markIfGone(item: ItemJson, all: readonly TaskJson[]): ItemJson {
@@ -186,7 +197,10 @@ function toOutcome({ is, of, reason }: ItemOutcome): Outcome {
   return { state: is === 'partial' ? 'unmet' : is, ...present({ of, reason }) };
 }
 
-/** Marks the done items that are `reverted` or whose tasks are, and gives a duplicate the state of an original that is not achieved. */
+/**
+ * Marks the done items that are `reverted` or whose tasks are. An item without a commit is reverted with the one that does its
+ * work, and a duplicate gets the state of an original that is not achieved.
+ */
 export function withRevertedItems(
   items: readonly ItemJson[],
   reverted: readonly Pick<RevertedTask, 'id' | 'partOf'>[],
@@ -201,7 +215,10 @@ export function withRevertedItems(
       ? { ...item, state: 'reverted' }
       : item;
   });
+  const isUndone = (id: string | undefined): boolean => marked.some((one) => one.id === id && one.state === 'reverted');
   return marked.map((item) => {
+    if (item.state === 'done' && item.commits === undefined && item.needs?.some((one) => isUndone(one.item)))
+      return asGone(item);
     if (item.state !== 'duplicate') return item;
     const { delivery, state = 'unmet' } = findOriginal(item, marked) ?? {};
     if (state === 'done' || state === 'no-change') return item;

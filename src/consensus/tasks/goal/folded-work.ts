@@ -1,5 +1,6 @@
 /** Says what has become of the commits of each task when the history of a backlog was folded. */
 
+import { present } from '#base/values/present.ts';
 import type { FoldedWork, MergedPart } from '../task/division.ts';
 import { fullIdOf } from '../task/task-id.ts';
 import { type BacklogWork, listParts, listUnlandedCommits } from './folds.ts';
@@ -23,10 +24,14 @@ export function listFoldedWork({ dropped, groups, head }: FoldedHistory, backlog
     const [group, items = []] = [groupOf.get(part.commit), keptItems.get(part.commit)];
     if (part.isRemoved || !isChanged(part.commit)) return { kept: part };
     if (group?.from.length === 1) return { kept: { ...part, commit: group.commit } };
-    const removed = { commit: part.commit, items: part.items, isRemoved: true } as const;
+    const needs = present({ neededBy: part.neededBy });
+    const removed = { commit: part.commit, items: part.items, ...needs, isRemoved: true } as const;
     if (group === undefined || (items.length === 0 && group.from[0] !== part.commit)) return { kept: removed };
     const gone = part.items.filter((id) => !items.includes(id));
-    return { kept: { commit: group.commit, items }, ...(gone.length > 0 && { lost: { ...removed, items: gone } }) };
+    return {
+      kept: { commit: group.commit, items, ...needs },
+      ...(gone.length > 0 && { lost: { ...removed, items: gone } }),
+    };
   };
   return backlog.tasks.flatMap((task) => {
     const before = task.merged ? listParts(task, backlog.items) : [];

@@ -2,14 +2,15 @@
 
 import { present } from '#base/values/present.ts';
 import type { MergedPart } from '../task/division.ts';
-import { isRevert } from '../task/reverts.ts';
+import { isRevert, listRevertedItemIds } from '../task/reverts.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import type { ItemJson } from './item.ts';
 import { listKeptCommits } from './item-delivery.ts';
+import { isGroundwork } from './item-needs.ts';
 
 /** A commit of the result. `items` are those whose work it has, without any that were taken out or reverted. */
-export interface WorkCommit extends Omit<MergedPart, 'isRemoved'> {
+export interface WorkCommit extends Omit<MergedPart, 'isRemoved' | 'neededBy'> {
   /** The bare id of the task that has added it. */
   readonly task: string;
 }
@@ -88,20 +89,30 @@ function listUndoneBy(removal: TaskJson, { items, tasks }: BacklogWork): readonl
   if (removal.revertedBy !== undefined || !(isRevert(removal) || removal.takesOut)) return undefined;
   const isIt = (id: string | undefined): boolean => id !== undefined && bareId(id) === bareId(removal.id);
   const earlier = tasks.filter((task) => task.merged && (task.finishedIndex ?? Infinity) < removal.submittedIndex);
+  /** Whether a part of `task` is groundwork whose last needing items are `undone`. */
+  const goesWith = (undone: readonly string[], part: MergedPart, task: TaskJson): boolean => {
+    const since = earlier.filter((one) => one.submittedIndex > (task.finishedIndex ?? 0) && !one.revertedBy);
+    const gone = since.flatMap((one) => one.takesOut ?? listRevertedItemIds(one));
+    const left = part.neededBy?.filter((id) => !gone.includes(id)) ?? [];
+    return isGroundwork(part) && left.length > 0 && left.every((id) => undone.includes(id));
+  };
   if (removal.takesOut === undefined) {
     const ids = tasks.flatMap(({ revertedItems = [] }) => revertedItems.flatMap(({ by, id }) => (isIt(by) ? id : [])));
     const commits = earlier.flatMap((task) =>
-      listParts(task, items).filter((part) => isIt(task.revertedBy) || part.items.some((id) => ids.includes(id))),
+      listParts(task, items).filter(
+        (part) => isIt(task.revertedBy) || part.items.some((id) => ids.includes(id)) || goesWith(ids, part, task),
+      ),
     );
     return commits.length === 0 ? undefined : commits.map(({ commit }) => commit);
   }
   // An item that needs a removed one goes with it, and its own removal then finds nothing to do.
   const isIdle = (name: string | undefined): boolean => tasks.some(({ id, merged }) => bareId(id) === name && !merged);
   const ids = [...removal.takesOut, ...items.flatMap(({ id, takenOutBy }) => (isIdle(takenOutBy) ? id : []))];
+  const isOnlyFor = (part: MergedPart): boolean => part.items.length > 0 && part.items.every((id) => ids.includes(id));
   return earlier
-    .flatMap((task) => (task.isLanded ? [] : listParts(task, items)))
-    .filter((part) => !part.isRemoved && part.items.length > 0 && part.items.every((id) => ids.includes(id)))
-    .map(({ commit }) => commit);
+    .filter(({ isLanded }) => !isLanded)
+    .flatMap((task) => listParts(task, items).filter((part) => isOnlyFor(part) || goesWith(ids, part, task)))
+    .flatMap(({ commit, isRemoved }) => (isRemoved ? [] : commit));
 }
 
 /** Whether work was merged since the last landing, and all of it has been taken out or reverted. */

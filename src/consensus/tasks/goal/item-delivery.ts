@@ -6,6 +6,7 @@ import { bareId } from '../task/task-id.ts';
 import type { CriterionVerdict, RunGoal } from './goal.ts';
 import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from './issue-reading.ts';
 import { type ItemCommit, type ItemJson, isItemAnswer } from './item.ts';
+import { listNeededCommits } from './item-needs.ts';
 
 /** What the log has about one item. */
 export interface ItemHistory {
@@ -69,22 +70,32 @@ function lastWorkedAt(tasks: readonly TaskJson[]): number {
   return Math.max(0, ...completed, ...answers.map(({ submittedIndex }) => submittedIndex));
 }
 
-/** When the run last gave up on an item: after a goal check, because its issue was closed, or because a coder could not take another out without it. */
+/** When the run last gave up on an item: after a goal check, because its issue was closed, or because it needs another that was taken out. */
 export function findGivingUp(
   id: string,
   all: readonly TaskJson[],
 ): { readonly index: number; readonly reason?: string } | undefined {
   return all
-    .flatMap(({ finishedIndex, givenUp, result, source, state, submittedIndex, takesOut }) => {
+    .flatMap((task) => {
+      const { finishedIndex, givenUp, result, state, takesOut } = task;
       if (givenUp?.items.includes(id)) return { index: givenUp.index };
-      if (source === NOT_PLANNED_SOURCE && takesOut?.includes(id))
-        return { index: submittedIndex, reason: NOT_PLANNED_REASON };
-      if (takesOut === undefined || takesOut.includes(id) || state !== 'completed') return [];
+      if (takesOut?.includes(id)) {
+        const reason = explainRemoval(id, task, all);
+        return reason === undefined ? [] : { index: task.submittedIndex, reason };
+      }
+      if (takesOut === undefined || state !== 'completed') return [];
       const claim = result?.items?.find((one) => one.id === id && (one.is === 'partial' || one.is === 'open'));
       const reason = `It needs ${claim?.of ?? takesOut.join(', ')}, which was taken out. ${claim?.reason ?? ''}`.trim();
       return claim === undefined ? [] : { index: finishedIndex ?? 0, reason };
     })
     .at(-1);
+}
+
+/** Why `removal` takes out an item, if the cause is not that a check has found it unmet. */
+function explainRemoval(id: string, removal: TaskJson, all: readonly TaskJson[]): string | undefined {
+  const needed = listNeededCommits(id, all).find(({ item = '' }) => removal.takesOut?.includes(item));
+  if (needed && removal.state !== 'cancelled') return `It needs ${needed.item}, which was taken out.`;
+  return removal.source === NOT_PLANNED_SOURCE ? NOT_PLANNED_REASON : undefined;
 }
 
 /** The reason with which the log cancels a removal, because one of its items is merged. The others get a new one. */
@@ -97,10 +108,10 @@ export function isRemovalRefused(id: string, all: readonly TaskJson[]): boolean 
 }
 
 /** The commits of an item that are still in the result: neither the run nor a user has taken them out. */
-export function listKeptCommits(
-  { commits = [], id }: Pick<ItemJson, 'commits' | 'id'>,
+export function listKeptCommits<Commit extends ItemCommit>(
+  { commits = [], id }: { readonly commits?: readonly Commit[]; readonly id: string },
   all: readonly TaskJson[],
-): readonly ItemCommit[] {
+): readonly Commit[] {
   const { removal, revert } = findRemovals(id, all);
   const [revertedAt, takenOutAt] = [revert?.submittedIndex ?? 0, removal?.submittedIndex ?? 0];
   return commits.filter((commit) => {

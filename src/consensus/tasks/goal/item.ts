@@ -37,6 +37,12 @@ export interface ItemCommit {
   readonly task: string;
 }
 
+/** A commit that an item needs. */
+export interface NeededCommit extends ItemCommit {
+  /** The id of the item to which it belongs. Absent for groundwork. */
+  readonly item?: string;
+}
+
 export const PROOF_OUTCOMES = ['fail-without', 'pass-without', 'not-run', 'absent', 'inconclusive'] as const;
 
 /** Whether the tests in the commits of an item show that its change is needed. */
@@ -78,6 +84,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly tasks: readonly string[];
   /** Its commits in the result, oldest first. One that another item has too is shared. Absent if there are none. */
   readonly commits?: readonly ItemCommit[];
+  /** The commits of other items and of groundwork that it needs. Without `commits`, they do its work. Absent if there are none. */
+  readonly needs?: readonly NeededCommit[];
   /**
    * Present only with `unfinished: skip`, if the item is no part of what the run is to check and land next.
    * - `landed`: it has landed while other tasks were left.

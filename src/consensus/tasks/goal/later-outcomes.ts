@@ -2,7 +2,7 @@
 
 import { present } from '#base/values/present.ts';
 import { CI_SOURCE, FEEDBACK_SOURCE } from '../run/follow.ts';
-import { isRevert } from '../task/reverts.ts';
+import { isRevert, listRevertedItemIds } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
 import { withRevertedItems } from './collect-items.ts';
@@ -35,11 +35,10 @@ export function listDroppedItems(
 
 /** What a merged repair says about items. A revert of an item that finds nothing to undo shows that a repair has not said it. */
 function listClaims(task: TaskJson): readonly ItemClaim[] {
-  const { merged, result, source, state } = task;
+  const { merged, result, state } = task;
   if (!isRevert(task)) return (merged && result?.items) || [];
-  const [, id] = source?.split('#') ?? [];
-  const isGone = id !== undefined && state === 'completed' && !merged;
-  return isGone ? [{ id, is: 'open', reason: 'The result no longer has its changes.' }] : [];
+  const gone = state === 'completed' && !merged ? listRevertedItemIds(task) : [];
+  return gone.map((id) => ({ id, is: 'open', reason: 'The result no longer has its changes.' }));
 }
 
 /** The items of a run with what `run` has made of them. One that it has no answer for is not opened again. */

@@ -102,7 +102,7 @@ type Work = Pick<
 };
 
 function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
-  const { commits = [], delivery, evidence, of, pullRequest, reason, state } = item;
+  const { commits = [], delivery, evidence, needs = [], of, pullRequest, reason, state } = item;
   const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
   const outcome = findOutcome(item, run, tasks);
   const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
@@ -111,15 +111,15 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
       ? delivery !== 'skipped' && tasks.some(isKept)
       : state !== 'reverted' && !(needsNoWork(state) && isConfirmed);
   const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
+  // Without a commit of its own, the item is gone when those that do its work are.
+  const kept = item.commits === undefined ? needs.filter((one) => one.item) : listKeptCommits(item, all);
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
     ...{ outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
     pendingRevert: findPendingRevert(run, item),
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
-    commits: (outcome === 'fixed' ? listKeptCommits(item, all) : commits).map(({ commit }) =>
-      findProposedCommit(run.pulls, commit),
-    ),
+    commits: (outcome === 'fixed' ? kept : commits).map(({ commit }) => findProposedCommit(run.pulls, commit)),
   };
 }
 

@@ -16,8 +16,10 @@ export const MAX_DRAFTS = 100;
 export interface PlannedPart {
   /** The commit message, without the trailers that name the task and the part. */
   readonly message: string;
-  /** The ids of the items that it is for. Empty if it serves none. */
+  /** The id of the item that it is for, or none. A part that an earlier release has made may have several. */
   readonly items: readonly string[];
+  /** The ids of the other items that need it. It does the work of one that has no part of its own. From log level 15. */
+  readonly neededBy?: readonly string[];
   /** The numbers of its changed lines, such as `1-40,77`. */
   readonly lines: string;
   /** The lines that it adds in an earlier form, because later parts change them too. From log level 14. */
@@ -42,7 +44,7 @@ export interface ItemDivision {
 }
 
 /** A part in the result. */
-export interface MergedPart extends Pick<PlannedPart, 'amended' | 'items'> {
+export interface MergedPart extends Pick<PlannedPart, 'amended' | 'items' | 'neededBy'> {
   /** After a fold, the commit that has its changes. That of a repair is an earlier task's too. */
   readonly commit: string;
   /** Present if a fold has left it out of the history, because it was undone or undid other work. From log level 14. */

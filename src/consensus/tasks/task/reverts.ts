@@ -8,11 +8,16 @@ import type { RevertedTask, WorktreeSpec } from './worktree.ts';
 type Task = Pick<TaskJson, 'id' | 'merged' | 'revertedBy' | 'revertedItems' | 'runId' | 'source' | 'submittedIndex'>;
 
 /**
- * The `source` of the reverts of a task, or of an `item` that began in it. It has more than the id, which is free again once
- * the log has dropped the task.
+ * The `source` of the reverts of a task, or of `items` of which the first began in it. It has more than the id, which is free
+ * again once the log has dropped the task.
  */
-export function revertSourceOf(task: Task, item?: string): string {
-  return `revert:${fullIdOf(task, task.id)}@${task.submittedIndex}${item === undefined ? '' : `#${item}`}`;
+export function revertSourceOf(task: Task, ...items: readonly string[]): string {
+  return [`revert:${fullIdOf(task, task.id)}@${task.submittedIndex}`, ...items].join('#');
+}
+
+/** The ids of the items that a task reverts. Empty if it reverts a whole task, or is no revert. */
+export function listRevertedItemIds(task: Pick<Task, 'source'>): readonly string[] {
+  return (isRevert(task) && task.source?.split('#').slice(1)) || [];
 }
 
 /** The settings of a task for another task that is no revert. */
@@ -51,7 +56,7 @@ export function markReverted<T extends Task>(tasks: readonly T[], known: readonl
     const [partOf, prefix] = [bareId(task.id), revertSourceOf(task, '')];
     const ofItems = reverts.filter((other) => other.source?.startsWith(prefix) && find(other) === undefined);
     const items = [
-      ...ofItems.map((one) => ({ id: one.source?.slice(prefix.length) ?? '', by: fullIdOf(one, one.id), partOf })),
+      ...ofItems.flatMap((one) => listRevertedItemIds(one).map((id) => ({ id, by: fullIdOf(one, one.id), partOf }))),
       ...known.filter((one) => one.partOf === partOf),
       ...(task.revertedItems ?? []),
     ];

@@ -150,8 +150,9 @@ function mergeFacts({
   return [['branch', `${branch} (${merged ? 'merged' : 'not merged'}${proof})`]];
 }
 
-function partText({ commit, isRemoved, items }: MergedPart): string {
-  return [commit.slice(0, 12), ...items, ...(isRemoved ? ['(not in the history)'] : [])].join(' ');
+function partText({ commit, isRemoved, items, neededBy }: MergedPart): string {
+  const remarks = [neededBy && `(needed by ${neededBy.join(', ')})`, isRemoved && '(not in the history)'];
+  return [commit.slice(0, 12), ...items, ...remarks].filter(Boolean).join(' ');
 }
 
 /** Facts of a task that a model works on. */

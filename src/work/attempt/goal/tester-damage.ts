@@ -57,7 +57,9 @@ function listBlamed(finding: Finding, { commit, items = [] }: CheckedResult): re
     suspects.length > 0 && suspects.every(({ takenOutBy, delivery }) => takenOutBy && delivery === 'skipped');
   if (isGone && finding.state.commit !== commit) return [];
   const removable = items.filter(({ commits, delivery }) => commits !== undefined && delivery === undefined);
-  const blamed = [named, ofTask, removable.length === 1 ? removable : []]
+  // The work on an item without a commit is in those that it needs.
+  const doers = items.filter(({ id }) => named.some(({ needs }) => needs?.some(({ item }) => item === id)));
+  const blamed = [named, doers, ofTask, removable.length === 1 ? removable : []]
     .map((some) => some.filter((item) => removable.includes(item)))
     .find((some) => some.length > 0);
   return blamed?.map(({ id, title }) => ({ id, text: title })) ?? [NO_DAMAGE];
