@@ -25,7 +25,7 @@ const GROUPING =
   'Group the items that need the same reading, and give a task at most eight, even if that makes more tasks than agents. Split no further, because every task costs a start and its checks. Items with one cause stay together, however many they are. One that will probably wait for the user, such as a change of hooks, permissions or CI, gets its own task. Give items no "area": their testers are chosen for you.';
 
 /** Tells the planner when and how to write items. */
-export const PLANNER_ITEMS = `If the goal lists separate wishes, such as issues or tickets, each of them is an item, and the user gets a report on each. The requirements of one feature are no items, since none should land without the others. Write one criterion for each item, in the order of the goal, with "item": true, an id such as "item-3101" or "item-7", and a short title as its "text"; the tester takes the requirement from the goal. Omit and merge none, however many there are. Each item has one task. ${GROUPING} Add a plain criterion only for what the goal asks beyond its items, or for a place where items meet.
+export const PLANNER_ITEMS = `If the goal lists separate wishes, such as issues or tickets, each of them is an item, and the user gets a report on each. The requirements of one feature are no items, since none should land without the others. Write one criterion for each item, in the order of the goal, with "item": true, an id such as "item-3101", with the wish's own number or else its position, and a short title as its "text"; the tester takes the requirement from the goal. Omit and merge none, however many there are. Each item has one task. ${GROUPING} Add a plain criterion only for what the goal asks beyond its items, or for a place where items meet.
 An item that needs no task has an empty "coveredBy" and an "outcome", whose "is" is "no-change" (it is true already), "duplicate" or "open". ${OPEN_ITEM} ${OUTCOME_FIELDS} If only running the code can tell, give the item to a task, whose coder can say the same. Never assume what the goal reserves for the user, and do not repeat an outcome in "assumptions". If no item needs a task, return them with an empty list of tasks. For more than ${MAX_ITEMS} items, write no plan, and say in "noPlanReason" that the user must plan at most ${MAX_ITEMS} at a time.`;
 
 /** Tells a coder or a second pass how to report items. `how` names the place in its client's format. */
@@ -38,7 +38,7 @@ export function coderItemRules(how: string): readonly string[] {
 }
 
 export const ITEM_COMMIT_RULE =
-  'In a commit message, name the items that you have worked on as the goal names them, such as "#3101", and no others. Use no keyword that closes an issue, such as "Fixes".';
+  'In a commit message, write no number or id of an item: that is added for you, so keep the subject within 60 characters.';
 
 /** The author's claims for a second pass or a reviewer. Empty if there are none. */
 export function claimParagraphs(

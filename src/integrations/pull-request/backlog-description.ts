@@ -11,6 +11,7 @@ import { nameItems } from '#views/closing/names.ts';
 import type { IssueRow } from '#views/closing/table.ts';
 import type { Markup } from '#views/markup.ts';
 import type { ClosingRow } from '#views/task-rows.ts';
+import { isWithoutItem } from '#work/worktree/record/task-commits.ts';
 import { foldedBlock, headedBlock, type Room } from './blocks.ts';
 import { markdownProse } from './text.ts';
 
@@ -44,9 +45,11 @@ export function describeBacklog(
   return { message: [first, rows.length === 0 ? '' : lines.join('\n'), ...blocks].filter(Boolean), folded: smaller };
 }
 
-/** The subjects of the commits of a pull request, or the first and a count if they are too long for a title. */
+/** The subjects of the commits of a pull request, or the first of an item and a count if they are too long for a title. */
 export function itemTitleOf({ messages }: DescribedPull): string {
-  const subjects = [...messages.values()].map((message) => plain(message.split('\n', 1).join('')).trim() || 'Work');
+  // Groundwork has no number of an issue, so it comes last.
+  const sorted = [...messages.values()].sort((one, other) => Number(isWithoutItem(one)) - Number(isWithoutItem(other)));
+  const subjects = sorted.map((message) => plain(message.split('\n', 1).join('')).trim() || 'Work');
   const [first = 'Work', ...others] = subjects;
   if (others.length > 0 && subjects.join('; ').length <= MAX_SUBJECT_CHARS) return subjects.join('; ');
   const subject = shortened(first, MAX_SUBJECT_CHARS);

@@ -103,9 +103,8 @@ export class Divider {
 }
 
 /** Whether a division can be kept although its coder may have reported other items as unfinished since. */
-function fitsClaims({ parts }: ItemDivision, { required, unfinished }: DivisionOrder): boolean {
-  const isShared = parts.some(({ items }) => items.length > 1 && items.some((id) => unfinished.includes(id)));
-  return !isShared && required.every((id) => parts.some(({ items }) => items.includes(id)));
+function fitsClaims({ parts }: ItemDivision, { required }: DivisionOrder): boolean {
+  return required.every((id) => parts.some(({ items, neededBy }) => items.includes(id) || neededBy?.includes(id)));
 }
 
 function toReason(error: unknown): Outcome {

@@ -24,6 +24,7 @@ import type { ConsultedCoder } from '../port.ts';
 import { readRestrictions } from '../read-restrictions.ts';
 import { newCallId } from '../reviewer/resumable-call.ts';
 import { DIVISION_SCHEMA, findDivisionAnswer, readParts } from './division-answer.ts';
+import { withReferences } from './item-references.ts';
 import { openPartChecks } from './part-checks.ts';
 
 /** The longest numbered diff: about 75,000 tokens. */
@@ -73,15 +74,17 @@ export async function askForParts(
   order: DivisionOrder,
   change: NumberedChange,
 ): Promise<readonly PlannedPart[]> {
-  const { commit, coder, items, required, signal, unfinished } = order;
+  const { commit, coder, required, signal, unfinished } = order;
   const diff = formatNumberedDiff(change);
   if (diff.length > MAX_DIFF_CHARS) throw refusal(`its diff has more than ${MAX_DIFF_CHARS / 1024} KiB`);
   const [{ message = '' } = {}] = await readMessages(attempt.worktree.place, ['--max-count=1', commit]);
-  const finish = await openPartChecks(attempt, order, message);
   const task = await attempt.lease.task();
+  const items = await withReferences(attempt, order.items);
+  const earlier = await readEarlierMessages(attempt, task.amendable);
+  const finish = await openPartChecks(attempt, { ...order, earlier, items }, message);
   let brief: DivisionBrief = {
     goal: goalForTask(task),
-    earlier: await readEarlierMessages(attempt, task.amendable),
+    earlier,
     diff,
     items,
     unfinished,

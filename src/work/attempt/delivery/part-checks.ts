@@ -4,34 +4,47 @@ import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { pathShortener } from '#base/shell/machine-paths.ts';
 import { present } from '#base/values/present.ts';
 import type { PlannedPart } from '#consensus/tasks/task/division.ts';
-import type { TaskItem } from '#consensus/tasks/task/planned.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { openInspector } from '../../checks/held/screen.ts';
 import { Objects } from '../../git/objects.ts';
-import { cleanMessage, finalMessage, partMessage } from '../../worktree/commit/commit-message.ts';
+import type { ReferencedItem } from '../../worktree/commit/closing-keywords.ts';
+import {
+  cleanMessage,
+  finalMessage,
+  listReferringForms,
+  partMessage,
+  withRefs,
+} from '../../worktree/commit/commit-message.ts';
 import { openMessageHooks } from '../../worktree/commit/message-hooks.ts';
 import { isStrict } from '../../worktree/isolation/confinement.ts';
 import { userCommandLauncher } from '../../worktree/isolation/user-commands.ts';
-import { partTrailer, taskTrailer } from '../../worktree/record/task-commits.ts';
+import { partTrailers, taskTrailer } from '../../worktree/record/task-commits.ts';
 import { guardSharedState } from '../../worktree/shared-state/guard.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 
 /** A change with its items, and the commit after which it begins. */
 interface CheckedChange {
-  readonly items: readonly TaskItem[];
+  readonly items: readonly ReferencedItem[];
+  /** The earlier commits into which its parts may be folded. */
+  readonly earlier: readonly { readonly items: readonly string[] }[];
   readonly signal: AbortSignal;
   readonly start: string;
+}
+
+/** What a message names: the ids of its `own` items, those that are `served` by it and have no commit, and its last lines. */
+interface Naming extends Record<'own' | 'served', readonly string[]> {
+  readonly marks: string;
 }
 
 type Checked = string | { readonly rejection: string };
 
 /**
- * Returns a function that completes the messages of parts with the trailers of `whole`, the message of the task, and passes
- * them through the hooks. It searches them and the drafts for secrets, and returns the reason if a part is rejected.
+ * Returns a function that completes the messages of parts with the references of their items and the trailers of `whole`, the
+ * message of the task, and passes them through the hooks. It searches them and the drafts for secrets, and returns the reason if a part is rejected.
  */
 export async function openPartChecks(
   { confinement, environment, host, spec, task, worktree }: ActiveAttempt,
-  { items, signal, start }: CheckedChange,
+  { earlier, items, signal, start }: CheckedChange,
   whole: string,
 ): Promise<(parts: readonly PlannedPart[]) => Promise<readonly PlannedPart[] | string>> {
   const launch = userCommandLauncher(worktree, confinement);
@@ -48,12 +61,14 @@ export async function openPartChecks(
   });
   const shortenPaths = pathShortener(worktree.place.repository, host.environment.HOME);
   const trailer = taskTrailer(worktree.place.run, bareId(task.id));
-  const checkMessage = async (proposed: string, part: PlannedPart & { readonly marks: string }): Promise<Checked> => {
-    const draft = partMessage(shortenPaths(proposed), {
-      whole,
-      items: items.filter(({ id }) => part.items.includes(id)),
-    });
-    const checked = (await runHooks?.(finalMessage(draft, part.marks))) ?? draft;
+  const select = (ids: readonly string[] = []) => items.filter(({ id }) => ids.includes(id));
+  const checkMessage = async (proposed: string, { marks, own, served }: Naming): Promise<Checked> => {
+    let checked: Checked = '';
+    for (const form of listReferringForms(partMessage(shortenPaths(proposed), { whole }), select(own))) {
+      const draft = withRefs(form, select(served));
+      checked = (await runHooks?.(finalMessage(draft, marks))) ?? draft;
+      if (typeof checked === 'string') break;
+    }
     if (typeof checked !== 'string') return checked;
     const message = cleanMessage(checked);
     const [secret] = await inspector.message(message);
@@ -70,13 +85,14 @@ export async function openPartChecks(
     const finished: PlannedPart[] = [];
     for (const [at, part] of parts.entries()) {
       // The merge queue writes these lines again, where no hook runs.
-      const marked = {
-        ...part,
-        marks: `${partTrailer({ number: at + 1, count: parts.length }, part.items)}\n${trailer}`,
-      };
-      const message = await checkMessage(part.message, marked);
+      const marks = `${partTrailers(parts, at)}\n${trailer}`;
+      const needers = (part.items.length > 0 && part.neededBy) || [];
+      const served = needers.filter((id) => !parts.some((other) => other.items.includes(id)));
+      const message = await checkMessage(part.message, { marks, own: part.items, served });
       if (typeof message !== 'string') return message.rejection;
-      const amended = part.amended && (await checkMessage(part.amended, marked));
+      // The earlier commit has several items if its task was not divided.
+      const own = earlier.find((one) => one.items.some((id) => part.items.includes(id)))?.items ?? part.items;
+      const amended = part.amended && (await checkMessage(part.amended, { marks, own, served }));
       if (typeof amended === 'object') return amended.rejection;
       finished.push({ ...part, message, ...present({ amended }) });
     }

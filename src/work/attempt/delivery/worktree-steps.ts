@@ -52,6 +52,7 @@ import { Divider } from './divider.ts';
 import { EarlyVerification } from './early-verification.ts';
 import { runChecks } from './findings.ts';
 import { holdBack, missingApproval } from './hold-back.ts';
+import { withReferences } from './item-references.ts';
 import { recordKeptWork } from './kept-work.ts';
 import { forgetLostTests, markAskedAboutLoss, recordLostTests, wasAskedAboutLoss } from './lost-tests.ts';
 import { despiteOutages } from './outages.ts';
@@ -199,7 +200,8 @@ export class WorktreeSteps implements AttemptSteps {
       return lease.note(clip(text, MAX_NOTE_CHARS));
     };
     const claims = readClaims((await readRecord(worktree.record))?.items ?? []);
-    const subject = { ...task, id: bareId(task.id), claims };
+    const items = task.items && (await withReferences(this.#attempt, task.items));
+    const subject = { ...task, id: bareId(task.id), claims, items };
     const keepsMessage = await keepsAuthorMessage(this.#attempt);
     const order = {
       task: subject,

@@ -2,9 +2,15 @@
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { withoutFindingIds } from '#consensus/tasks/findings/finding.ts';
+import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import type { ItemClaim } from '#consensus/tasks/goal/item.ts';
-import { needsNoWork } from '#consensus/tasks/goal/item.ts';
+import { listWords, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import type { TaskItem } from '#consensus/tasks/task/planned.ts';
+
+/** An item with the name by which a commit message refers to it, such as `#12`. A ticket without a number has none. */
+export interface ReferencedItem extends TaskItem {
+  readonly reference?: string;
+}
 
 /** What decides which issues the commits of a task may close. A command has no `prompt`. */
 export interface IssueScope {
@@ -14,7 +20,7 @@ export interface IssueScope {
   /** Present if a planner has written the prompt during the run. Such a prompt names findings, as in `check#1`. */
   readonly replannedFor?: string | undefined;
   /** The items that concern the task. Present, possibly empty, if the goal of its run is a backlog. */
-  readonly items?: readonly TaskItem[] | undefined;
+  readonly items?: readonly ReferencedItem[] | undefined;
   /** What its agents have said about those items, or about its issue. */
   readonly claims?: readonly ItemClaim[] | undefined;
 }
@@ -86,13 +92,14 @@ export function saysPartOf(message: string, { source }: IssueScope): boolean {
 }
 
 /** The items of a task, except those that need no work. A repair is told of all items, and may have worked on any. */
-export function listWorkedItems({ claims = [], items = [] }: IssueScope): readonly TaskItem[] {
+export function listWorkedItems({ claims = [], items = [] }: IssueScope): readonly ReferencedItem[] {
   const skipped = claims.flatMap(({ id, is }) => (needsNoWork(is) ? id : []));
   return items.filter(({ id, state }) => !state && !skipped.includes(id));
 }
 
-/** The issues of the items that a task has worked on, as `#NUMBER`. Those of a repair are unknown. */
-export function listItemIssues(task: IssueScope): readonly string[] {
-  const worked = task.replannedFor === undefined ? listWorkedItems(task) : [];
-  return worked.flatMap(({ source }) => parseIssueSource(source) ?? []).map(({ number }) => `#${number}`);
+/** The items that the undivided commit of a task is for. Those of a repair are the ones that its prompt names. */
+export function listCommittedItems(task: IssueScope): readonly ReferencedItem[] {
+  if (task.source === LANDING_SOURCE) return [];
+  const named = listWords(task.prompt ?? '');
+  return listWorkedItems(task).filter(({ id }) => task.replannedFor === undefined || named.includes(id));
 }

@@ -1,10 +1,8 @@
 import type { BareId } from '#base/values/ids.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { clip, oneLine, shortened } from '#base/values/text.ts';
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import type { TaskItem } from '#consensus/tasks/task/planned.ts';
 import { isMarkerLine, MAX_COMMIT_CHARS, readFinalMessage } from '#definitions/agents/final-message.ts';
-import { type IssueScope, listItemIssues, withoutClosing } from './closing-keywords.ts';
+import { type IssueScope, type ReferencedItem, withoutClosing } from './closing-keywords.ts';
 
 /** What a task contributes to its commit message. A command has no `prompt`. */
 export interface CommitSubject extends IssueScope {
@@ -16,12 +14,14 @@ export interface CommitSubject extends IssueScope {
 /** The longest subject that is taken from a prompt, and the longest other subject, in UTF-16 code units. */
 const MAX_SUMMARY_CHARS = 72;
 const MAX_SUBJECT_CHARS = 200;
+/** A subject is not cut below this length to make room for a reference. */
+const MIN_SUBJECT_CHARS = 32;
 /** The `header-max-length` of commitlint's conventional configuration. */
 const MAX_MERGE_SUBJECT_CHARS = 100;
 
 /** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
 const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
-const TASK_TRAILER = /^(\s*Raft-(?:Task|Start|Part))\s*:/i;
+const TASK_TRAILER = /^(\s*Raft-(?:Task|Start|Part|Needs))\s*:/i;
 const TRAILER = /^[A-Za-z][A-Za-z0-9-]*: \S/;
 /** Matches a patch divider or a scissors line. Git ignores trailers below either. */
 const DIVIDER = /^(?:---(?:\s|$)|\S -{24} >8 -{24}$)/;
@@ -129,27 +129,43 @@ export function withoutRepeatedTrailers(forms: Record<'given' | 'hooked', string
   return { given: without(forms.given), hooked: without(forms.hooked) };
 }
 
-/** `message` with a trailer for each issue of the task's items that it does not name. */
-export function withItemIssues(message: string, task: IssueScope): string {
-  const named = new Set(message.match(/#\d+/g));
-  const missing = task.source === LANDING_SOURCE ? [] : listItemIssues(task).filter((issue) => !named.has(issue));
+/**
+ * The forms of `message` that refer to its `items`, in the order in which to offer them to the user's hooks. The reference of an
+ * only item ends the subject, in parentheses, so that no keyword before it closes the issue. If that is rejected, the subject
+ * gives up its last words, and then the reference becomes a trailer, like those of several items.
+ */
+export function listReferringForms(message: string, items: readonly ReferencedItem[]): readonly string[] {
+  const [subject = '', ...body] = message.split('\n');
+  const reference = items.length === 1 ? items[0]?.reference : undefined;
+  if (reference === undefined || refersTo(subject, reference)) return [withRefs(message, items)];
+  const suffix = ` (${reference})`;
+  const start = asSubject(subject, Math.max(MIN_SUBJECT_CHARS, subject.length - suffix.length));
+  const cut =
+    start === subject ? [] : [paragraphs(start + suffix, subject.slice(start.length).trim(), body.join('\n'))];
+  return [[subject + suffix, ...body].join('\n'), ...cut, withRefs(message, items)];
+}
+
+/** `message` with a trailer for each of `items` that it does not refer to. */
+export function withRefs(message: string, items: readonly ReferencedItem[]): string {
+  const missing = items.flatMap(({ reference }) => (reference && !refersTo(message, reference) ? reference : []));
   if (missing.length === 0) return message;
   const { text, trailers } = splitTrailers(message);
-  return paragraphs(text, [...missing.map((issue) => `Refs: ${issue}`), ...trailers].join('\n'));
+  return paragraphs(text, [...missing.map((reference) => `Refs: ${reference}`), ...trailers].join('\n'));
+}
+
+function refersTo(text: string, reference: string): boolean {
+  return new RegExp(String.raw`(?<![\w/-])${RegExp.escape(reference)}(?!\w)`, 'i').test(text);
 }
 
 /**
- * The message of one part of a task's commit, which has the message `whole`. It names the issues of its own `items`, closes
- * none, and has the trailers of the whole, such as its attribution, except those that identify a commit or name an issue.
+ * The message of one part of a task's commit, which has the message `whole`. It closes no issue, and has the trailers of the
+ * whole, such as its attribution, except those that identify a commit or name an issue.
  */
-export function partMessage(
-  proposed: string,
-  { items, whole }: { readonly items: readonly TaskItem[]; readonly whole: string },
-): string {
+export function partMessage(proposed: string, { whole }: { readonly whole: string }): string {
   const { text, trailers } = splitTrailers(withoutClosing(proposedMessage('', proposed) ?? ''));
   const own = trailers.filter((line) => !/^(?:Change-Id|[\w-]+-by):/i.test(line));
-  const shared = splitTrailers(whole).trailers.filter((line) => !/^Change-Id:|#\d/i.test(line));
-  return withItemIssues(paragraphs(text, [...new Set([...own, ...shared])].join('\n')), { items });
+  const shared = splitTrailers(whole).trailers.filter((line) => !/^(?:Change-Id|Refs):|#\d/i.test(line));
+  return paragraphs(text, [...new Set([...own, ...shared])].join('\n'));
 }
 
 /** The cleaned `message` with `trailer` as its only task trailer. */

@@ -22,7 +22,7 @@ import { changeRecord, readRecord, type WorktreeRecord } from '../record/record.
 import type { Refusal } from '../record/refusal.ts';
 import { taskTrailer } from '../record/task-commits.ts';
 import { ownStart } from '../record/task-start.ts';
-import { closingOnlyOwn } from './closing-keywords.ts';
+import { closingOnlyOwn, listCommittedItems } from './closing-keywords.ts';
 import {
   asSubject,
   type CommitSubject,
@@ -33,8 +33,8 @@ import {
   isClean,
   isFinal,
   lastLine,
+  listReferringForms,
   proposedMessage,
-  withItemIssues,
   withoutRepeatedTrailers,
   withTrailersOf,
 } from './commit-message.ts';
@@ -160,13 +160,11 @@ async function commitStaged(
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
   const shortenPaths = pathShortener(worktree.place.repository, process.env.HOME);
-  const message = finalMessage(
-    withItemIssues(shortenPaths(chooseMessage({ ...options, state, earlier, own })), options.task),
-    trailer,
-  );
-  const isUndone = await undoUnchecked(worktree, { own, trailer, message });
+  const chosen = shortenPaths(chooseMessage({ ...options, state, earlier, own }));
+  const isUndone = await undoUnchecked(worktree, { own, trailer, message: chosen });
   const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
-  const rejection = await commitWithHooks(worktree, { ...options, settings, message, isAmended });
+  const forms = listReferringForms(chosen, listCommittedItems(task)).map((form) => finalMessage(form, trailer));
+  const { message, rejection } = await commitFirstAccepted(worktree, forms, { ...options, settings, isAmended });
   if (rejection !== undefined) {
     const isAboutMessage = rejection.cause === 'message';
     const stored = (await readRecord(worktree.record))?.message;
@@ -302,6 +300,18 @@ interface CommitRun extends CommitOptions {
 interface HookRejection {
   readonly output: string;
   readonly cause: 'files' | 'message' | 'timeout';
+}
+
+/** Commits with the first of the `forms` of a message that the hooks accept, or else returns their rejection of the last. */
+async function commitFirstAccepted(
+  worktree: Worktree,
+  [message = '', ...forms]: readonly string[],
+  run: Omit<CommitRun, 'message'>,
+): Promise<{ readonly message: string; readonly rejection: HookRejection | undefined }> {
+  const rejection = await commitWithHooks(worktree, { ...run, message });
+  return rejection?.cause === 'message' && forms.length > 0
+    ? commitFirstAccepted(worktree, forms, run)
+    : { message, rejection };
 }
 
 /** Commits, and does so once more if the pre-commit hook has failed after rewriting staged files. The hooks run both times. */

@@ -5,15 +5,13 @@
 
 import type { BareId } from '#base/values/ids.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { MergedPart } from '#consensus/tasks/task/division.ts';
 import { commitOf, gitAt, isAncestor, privatePrefix, type RunPlace } from '../../git/place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
 /** The trailer of a merge commit that a task starts from. Its value is `RUN/TASK`. */
 export const START_TRAILER = 'Raft-Start';
-
-/** The width of the lines that we compose for a message: git's custom, and within the limits of commitlint and gitlint. */
-const MAX_OWN_LINE_CHARS = 72;
 
 /** The place of a commit among those of its task. `number` counts from 1. */
 export interface PartPosition {
@@ -46,25 +44,18 @@ export function taskTrailer(run: string, taskId: BareId): string {
 }
 
 /**
- * The lines that give the position and the items of a part, such as `Raft-Part: 2/5 item-7`. Each has the position, and as many
- * items as fit. Every release reads only the first position.
+ * The lines that give the position and the item of the part at the index `at`, such as `Raft-Part: 2/5 item-7`, and those of each
+ * part that it needs, such as `Raft-Needs: 1/5`.
  */
-export function partTrailer({ count, number }: PartPosition, items: readonly string[]): string {
-  const start = `Raft-Part: ${number}/${count}`;
-  const lines = [[start, ...items.slice(0, 1)].join(' ')];
-  for (const item of items.slice(1)) {
-    const fits = `${lines.at(-1)} ${item}`.length <= MAX_OWN_LINE_CHARS;
-    lines.push(`${fits ? lines.pop() : start} ${item}`);
-  }
-  return lines.join('\n');
+export function partTrailers(parts: readonly Pick<MergedPart, 'items' | 'neededBy'>[], at: number): string {
+  const names = parts.map(({ items }, index) => [`${index + 1}/${parts.length}`, ...items].join(' '));
+  const needed = names.filter((_, index) => parts[index]?.neededBy?.some((id) => parts[at]?.items.includes(id)));
+  return [...needed.map((name) => `Raft-Needs: ${name}`), `Raft-Part: ${names[at]}`].join('\n');
 }
 
-/** `message` in which the lines of `partTrailer` name `items` instead. */
-export function withPartItems(message: string, items: readonly string[]): string {
-  return message.replace(
-    /(?:^Raft-Part: (.*)\n)+/m,
-    (_, last: string) => `${partTrailer(parsePosition(last), items)}\n`,
-  );
+/** Whether a message is that of a part which belongs to no item. */
+export function isWithoutItem(message: string): boolean {
+  return /^Raft-Part: \S+$/m.test(message);
 }
 
 function parsePosition(value: string): PartPosition {

@@ -9,7 +9,7 @@ import { Pauses } from '../../git/changes.ts';
 import { isMergedInto, type RunPlace, refName } from '../../git/place.ts';
 import type { Commit, Tip } from '../../git/tree-merger.ts';
 import { amendedMessage } from '../commit/commit-message.ts';
-import { type LogEntry, readLog, withPartItems, withRewrittenIds } from '../record/task-commits.ts';
+import { type LogEntry, readLog, withRewrittenIds } from '../record/task-commits.ts';
 import { isUpdate } from './base-commits.ts';
 import { applyStep, type MergeTools, readSteps, withMerger } from './commit-steps.ts';
 import { applyFold, type Step, sinkMerge } from './fold-steps.ts';
@@ -116,5 +116,5 @@ function chooseMessage(first: Commit, from: readonly string[], work: readonly Wo
   const amended = later.findLast((one) => one?.amended !== undefined && isForOwner(one.items))?.amended;
   // Repairs that have joined each other, but not their item, have not the whole change.
   const isKept = amended === undefined || owner.amended !== undefined;
-  return withPartItems(isKept ? first.message : amendedMessage(amended, first.message), owner.items);
+  return isKept ? first.message : amendedMessage(amended, first.message);
 }

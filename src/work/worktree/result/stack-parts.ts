@@ -9,7 +9,7 @@ import { finalMessage } from '../commit/commit-message.ts';
 import { joinDocuments } from '../conflicts/neighbours.ts';
 import { readFileDiffs, withWholeFiles, writePartTree } from '../parts/change.ts';
 import { assignLines, numberLines, parseRanges } from '../parts/lines.ts';
-import { partTrailer } from '../record/task-commits.ts';
+import { partTrailers } from '../record/task-commits.ts';
 
 /** Work with a division, and the `tree` that merging all of it gives. */
 export interface DividedWork extends AbortOptions {
@@ -66,10 +66,10 @@ export async function writeParts(
   const changing = planned.filter(({ tree }, at) => tree !== (planned[at - 1] ?? parent).tree);
   let tip = parent;
   const parts: MergedPart[] = [];
-  for (const [at, { amended, items, message, tree }] of changing.entries()) {
-    const marks = `${partTrailer({ number: at + 1, count: changing.length }, items)}\n${trailer}`;
+  for (const [at, { amended, items, message, neededBy, tree }] of changing.entries()) {
+    const marks = `${partTrailers(changing, at)}\n${trailer}`;
     tip = await merger.write({ author: commit.author, tree, parents: [tip.id], message: finalMessage(message, marks) });
-    parts.push({ commit: tip.id, items, ...present({ amended }) });
+    parts.push({ commit: tip.id, items, ...present({ amended, neededBy }) });
   }
   return { tip, parts };
 }

@@ -38,7 +38,7 @@ export async function stackRevert(
   if (trees === undefined) return single;
   const parts: PartWithTree[] = [];
   for (const [at, { copy }] of found.entries()) {
-    const message = partMessage(await revertMessage(place, [copy]), { items: [], whole });
+    const message = partMessage(await revertMessage(place, [copy]), { whole });
     parts.push({ items: [], message, tree: trees[at] ?? work.tree });
   }
   const written = await writeParts(merger, parts, { ...work, parent });
