@@ -13,6 +13,7 @@ import {
   notInstalled,
   type PackageRoot,
 } from './ecosystem.ts';
+import { findNamingOption } from './naming-option.ts';
 import { hasBuildScript, type TestScript, testScriptOf } from './node-scripts.ts';
 import { DEPENDENCY_KEYS, membersOf, readPackage, sortByDependencies, workspaceRootOf } from './node-workspace.ts';
 
@@ -166,7 +167,7 @@ interface Package {
 }
 
 async function verifyOf(site: PackageRoot, { manager, manifest, members }: Package): Promise<Detection> {
-  const own = testScriptOf(manifest);
+  const own = await namedScriptOf(site, manifest);
   const path = manifestPath(site);
   if (own.kind === 'found')
     return found(site.from, commandOf(manager, own), `script "${own.name}" in ${path}${own.note}`);
@@ -174,7 +175,7 @@ async function verifyOf(site: PackageRoot, { manager, manifest, members }: Packa
   const scripts = await Promise.all(
     members.map(async (directory) => ({
       directory,
-      script: testScriptOf((await readPackage(site.tree, directory)) ?? {}),
+      script: await namedScriptOf({ ...site, directory }, (await readPackage(site.tree, directory)) ?? {}),
     })),
   );
   const tested = scripts.flatMap(({ directory, script }) => (script.kind === 'found' ? [{ directory, script }] : []));
@@ -189,15 +190,33 @@ async function verifyOf(site: PackageRoot, { manager, manifest, members }: Packa
     ({ script }) => script.kind === 'missing' || (script.kind === 'found' && script.name === 'test' && !script.needsCi),
   );
   const recursive = isUniform ? await recursiveCommand(site, manager, own) : undefined;
-  if (recursive !== undefined) return found(site.from, recursive, reason);
+  const [option, ...others] = new Set(tested.map(({ script }) => script.option));
+  if (recursive !== undefined)
+    return found(site.from, withOption(recursive, others.length === 0 ? option : undefined), reason);
   if (tested.length > MAX_LISTED_PACKAGES)
     return none(`${path}: ${own.problem}, and no one command runs the ${reason}`);
   return { steps: tested.map(({ directory, script }) => ({ directory, command: commandOf(manager, script) })), reason };
 }
 
-function commandOf({ program }: Manager, { name, needsCi }: Extract<TestScript, { kind: 'found' }>): string {
-  // `bun test` is the runner of Bun, and ignores the script.
-  return `${needsCi ? 'CI=true ' : ''}${program} ${name === 'test' && program !== 'bun' ? name : `run ${name}`}`;
+/** A test script, with the option that makes it print the names of its tests. */
+type NamedScript = TestScript & { readonly option?: string | undefined };
+
+async function namedScriptOf(site: PackageRoot, manifest: Table): Promise<NamedScript> {
+  const script = testScriptOf(manifest);
+  return script.kind === 'found'
+    ? { ...script, option: await findNamingOption(site, { ...script, manifest }) }
+    : script;
+}
+
+function commandOf({ program }: Manager, { name, needsCi, option }: NamedScript & { readonly kind: 'found' }): string {
+  // `bun test` is the runner of Bun, and ignores the script. pnpm documents only for `run` that options reach the script.
+  const isShort = name === 'test' && program !== 'bun' && !(program === 'pnpm' && option !== undefined);
+  return `${needsCi ? 'CI=true ' : ''}${withOption(`${program} ${isShort ? name : `run ${name}`}`, option)}`;
+}
+
+/** Only npm needs `--` before the arguments of a script. pnpm would pass it on. */
+function withOption(command: string, option: string | undefined): string {
+  return option === undefined ? command : `${command}${command.startsWith('npm ') ? ' --' : ''} ${option}`;
 }
 
 /** The command that runs the script `test` in each workspace member that has it; undefined if there is no such command. */

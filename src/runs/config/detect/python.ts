@@ -25,11 +25,9 @@ export const python: Ecosystem = {
 /** The usual directories of packages that are not at the top of their project. */
 const SOURCE_DIRECTORIES = ['src', 'lib', 'python'];
 const OTHER_LOCK_FILES = ['pdm.lock', 'Pipfile.lock', 'pixi.lock'];
-/**
- * The arguments of `python` that run pytest. Unlike the `pytest` program, this form can import modules from the
- * project's directory.
- */
-const PYTEST_ARGUMENTS = '-m pytest -v';
+const PYTEST_SETTINGS = ['pytest.ini', '.pytest.ini', 'pytest.toml', 'pyproject.toml', 'tox.ini', 'setup.cfg'];
+/** Matches `addopts` with `-q`, also on a continuation line. */
+const QUIET_OPTIONS = /^addopts\b(?:.*\n(?=[ \t]))*.*[\s="'](?:-[svx]*q|--quiet)/m;
 const TEST_FILE = /(?:^|\/)(?:test_[^/]*|[^/]*_test|tests)\.py$/;
 /** Matches a requirement for pytest, or for a plugin such as pytest-cov, which depends on pytest. */
 const PYTEST = /^pytest(?![a-z0-9])/i;
@@ -59,7 +57,7 @@ async function detect(site: PackageRoot): Promise<Detections> {
   if (!site.isInstalled(program)) return notInstalled(program, lock ?? path);
   const { dependencies, listsPytest } = await testDependenciesOf(site, project);
   const runner: Runner = listsPytest
-    ? { arguments: PYTEST_ARGUMENTS, reason: `pytest in ${path}` }
+    ? { arguments: await pytestArguments(site), reason: `pytest in ${path}` }
     : await unlistedRunner(site);
   if (runner.arguments !== undefined && site.variants.includes('active-python')) return activeCommands(site, runner);
   if (program === 'uv') return uvCommands(site, { dependencies, lock, project, runner });
@@ -126,12 +124,23 @@ function uvCommands(site: PackageRoot, { dependencies, lock, project, runner }: 
   };
 }
 
+/** The arguments of `python` that run pytest. Unlike the `pytest` program, this form can import modules from the project's directory. */
+async function pytestArguments({ tree, directory }: PackageRoot): Promise<string> {
+  const texts = await Promise.all(PYTEST_SETTINGS.map((name) => tree.read(directory, name)));
+  // `-v` would only cancel `-q`, and no names would be printed.
+  return texts.some((text) => QUIET_OPTIONS.test(text)) ? '-m pytest --verbosity=1' : '-m pytest -v';
+}
+
 /** Chooses the test runner of a project whose manifest does not list pytest. */
 async function unlistedRunner(site: PackageRoot): Promise<Runner> {
   const { tree, directory } = site;
   for (const requirements of requirementsFiles(site).toReversed()) {
     if (!(await tree.read(directory, requirements)).split('\n').some((line) => PYTEST.test(line))) continue;
-    return { arguments: PYTEST_ARGUMENTS, reason: `pytest in ${posix.join(directory, requirements)}`, requirements };
+    return {
+      arguments: await pytestArguments(site),
+      reason: `pytest in ${posix.join(directory, requirements)}`,
+      requirements,
+    };
   }
   const unlisted = `${manifestPath(site)} does not list pytest`;
   const tests = tree.below(directory).filter((file) => TEST_FILE.test(file));
@@ -142,7 +151,7 @@ async function unlistedRunner(site: PackageRoot): Promise<Runner> {
   const unittest = await unittestArguments(site, tests);
   const example = posix.join(directory, first);
   if (unittest !== undefined) return { arguments: unittest, reason: `unittest in ${example}` };
-  return { arguments: PYTEST_ARGUMENTS, reason: `${example}; ${unlisted}`, addsPytest: true };
+  return { arguments: await pytestArguments(site), reason: `${example}; ${unlisted}`, addsPytest: true };
 }
 
 /** The path of the project's `uv.lock`; undefined if it has none. The members of a workspace share the lock file at its root. */

@@ -98,7 +98,7 @@ const CASES: readonly Case[] = [
     why: 'a build that would not exit',
     files: { ...NPM, 'package.json': pkg({ scripts: { test: 'jest', build: 'tsc --watch' } }) },
     variants: ['build-first'],
-    commands: ['npm ci', 'npm test'],
+    commands: ['npm ci', 'npm test -- --verbose'],
   },
   {
     why: 'a build does not stand in for tests',
@@ -543,4 +543,72 @@ test.each<{ why: string; files: Files; checks?: readonly string[]; others?: read
 ])('a CI that $why', async ({ checks = [], files, others = [] }) => {
   const [, { ci = { checks: [], others: [] } }] = await choose(TestRepository.withFiles(files));
   expect(ci).toEqual({ checks, others });
+});
+
+const testing = (script: string, files: Files = NPM): Files => ({
+  ...files,
+  'package.json': pkg({ scripts: { test: script, unit: 'jest' } }),
+});
+const members = (...scripts: readonly string[]): Files => ({
+  'package.json': pkg({ scripts: {}, workspaces: ['*'] }),
+  ...Object.fromEntries(scripts.map((one, at) => [`p${at}/package.json`, pkg({ scripts: { test: one } })])),
+});
+
+test.each<{ why: string; files: Files; verify: string }>([
+  { why: 'vitest', files: testing('tsc && vitest run'), verify: 'npm test -- --reporter=verbose' },
+  { why: 'jest behind wrappers', files: testing('cross-env A=1 npx jest --ci'), verify: 'npm test -- --verbose' },
+  {
+    why: 'jest by its path',
+    files: testing('node --experimental-vm-modules node_modules/jest/bin/jest.js'),
+    verify: 'npm test -- --verbose',
+  },
+  { why: 'react-scripts', files: testing('react-scripts test'), verify: 'CI=true npm test -- --verbose' },
+  { why: 'pnpm', files: testing('vitest', { 'pnpm-lock.yaml': '' }), verify: 'pnpm run test --reporter=verbose' },
+  { why: 'Yarn', files: testing('jest', { 'yarn.lock': '' }), verify: 'yarn test --verbose' },
+  { why: 'Bun', files: testing('jest', { 'bun.lock': '' }), verify: 'bun run test --verbose' },
+  { why: 'a workspace', files: members('jest', 'jest -i'), verify: 'npm test --workspaces --if-present -- --verbose' },
+  {
+    why: 'a workspace with two runners',
+    files: members('jest', 'vitest'),
+    verify: 'npm test --workspaces --if-present',
+  },
+  { why: 'a runner before another command', files: testing('jest && eslint .'), verify: 'npm test' },
+  { why: 'a runner in a pipe', files: testing('jest | tee log'), verify: 'npm test' },
+  { why: 'a runner in a subshell', files: testing('(cd a && jest)'), verify: 'npm test' },
+  { why: 'a runner before a comment', files: testing('jest # all'), verify: 'npm test' },
+  { why: 'a runner in another script', files: testing('npm run unit'), verify: 'npm test' },
+  { why: 'a runner that takes only paths', files: testing('jest -- src'), verify: 'npm test' },
+  { why: 'a wrapper that keeps options', files: testing('dotenv -e .env jest'), verify: 'npm test' },
+  { why: 'a script that has chosen', files: testing('jest --verbose=false'), verify: 'npm test' },
+  { why: 'a reporter in the script', files: testing('vitest --reporter=dot'), verify: 'npm test' },
+  {
+    why: 'reporters in the configuration',
+    files: testing('vitest', { 'vite.config.mts': "export default { test: { reporters: ['junit'] } }" }),
+    verify: 'npm test',
+  },
+  {
+    why: 'reporters in a named configuration',
+    files: testing('vitest --config=./test/unit.ts', {
+      'test/unit.ts': "export default { test: { reporters: 'dot' } }",
+    }),
+    verify: 'npm test',
+  },
+  {
+    why: 'reporters only of the coverage',
+    files: testing('vitest', { 'vitest.config.ts': "export default { test: { coverage: { reporter: ['text'] } } }" }),
+    verify: 'npm test -- --reporter=verbose',
+  },
+  { why: 'mocha, which prints them by default', files: testing('mocha'), verify: 'npm test' },
+  {
+    why: 'a quiet pytest',
+    files: { 'requirements.txt': 'pytest', 'pytest.ini': '[pytest]\naddopts =\n  -ra\n  -q\n' },
+    verify: '.venv/bin/python -m pytest --verbosity=1',
+  },
+  {
+    why: 'pytest beside another quiet command',
+    files: { 'requirements.txt': 'pytest', 'tox.ini': '[pytest]\naddopts = -ra\n[testenv]\ncommands = pip -q list\n' },
+    verify: '.venv/bin/python -m pytest -v',
+  },
+])('the option for the names of tests, with $why', async ({ files, verify }) => {
+  expect((await detect(TestRepository.withFiles(files))).commands[1]).toBe(verify);
 });
