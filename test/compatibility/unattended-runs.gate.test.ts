@@ -108,7 +108,8 @@ describe.each(releasesWith('unattended-runs'))('the unattended runs of release %
     const clone = existsSync(join(recordIn(repository), 'output.json')) ? repository : join(folder, 'member');
     const [parent, record] = [join(`${clone}.worktrees`, ids.shared), recordIn(clone)];
     const place = { repository: clone, run: ids.shared };
-    const checkout = { path: join(parent, 'merge--raft'), record, place } as Worktree;
+    // The recorded store is in the directory of its run, and a checkout looks one level above its own run.
+    const checkout = { path: join(parent, 'run', 'merge--raft'), record, place } as Worktree;
     // The name of a store has a hash of the repository's path.
     const store = entryDirectory(checkout, '');
     renameSync(join(parent, readdirSync(parent).find((name) => name.startsWith('setup=')) ?? ''), store);

@@ -7,6 +7,7 @@ import { present } from '#base/values/present.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
 import { inWorktrees } from '#definitions/task-file/task-file.ts';
 import { checkRepository, findRepository } from '#work/worktree/checkout/check.ts';
+import { discardTrials } from '#work/worktree/planning-checkout.ts';
 import { type DetectedSetting, toCommandKeys } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import { warnOfSharedModules } from '../config/maven-modules.ts';
@@ -103,7 +104,9 @@ export async function tryCommands(
       warn(note);
     const [task] = inWorktrees(trialTaskFile(keys), { run: 'trial', base: checked.base }).tasks;
     invariant(task !== undefined, 'the trial has a task');
-    const outcome = await tryChecks({ ...checked, task }, options, context);
+    const outcome = await tryChecks({ ...checked, task }, options, context).finally(() =>
+      discardTrials(checked.repository),
+    );
     if (outcome.kind === 'failed') return outcome.failure;
     if (outcome.notice !== undefined) warn(outcome.notice);
     return undefined;

@@ -14,7 +14,7 @@ import type { CheckPhase, PassedCheck } from '#work/merge-queue/port.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { newFiles } from '#work/worktree/commit/stage.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
-import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
+import { leaveTrialCheckout, withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import type { RunContext } from '../record/context.ts';
 import { verifyOnce } from './verify-commit.ts';
 
@@ -43,7 +43,7 @@ export function withSomeVerify(worktree: WorktreeSpec): WorktreeSpec {
 
 /**
  * Runs the commands of `task`, which the user must have allowed, in a disposable checkout of `base`. An outage counts as
- * a failure.
+ * a failure. The checkout and the output of `setup` are left to the next trial or run; without one, call `discardTrials`.
  *
  * @throws the reason of `signal`
  */
@@ -73,7 +73,6 @@ export async function tryChecks(
       stateDir: project.state,
       verifyJobs: undefined,
       signal,
-      isFresh: true,
       onOutput: () => undefined,
       onPhase: onCommand,
       onSetupOutput: (text) => setupOutput.add(text),
@@ -81,6 +80,7 @@ export async function tryChecks(
       onWait,
     });
     if (checked.kind === 'passed') await warnOfOutput(place, warn).catch(ifSwarmError);
+    await leaveTrialCheckout(place);
     return checked;
   }).catch((error: unknown) => {
     if (!(error instanceof SwarmError)) throw error;

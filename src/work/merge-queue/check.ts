@@ -22,7 +22,9 @@ import { runSetup, STEP_TIMEOUT_MS, type Step, type StepResult } from '../worktr
 import { firstLine, withAdvice } from './output.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from './port.ts';
 
-export interface CheckOptions extends TurnOptions, Pick<Step, 'confinement' | 'inputs' | 'isFresh' | 'timeline'> {
+export interface CheckOptions
+  extends TurnOptions,
+    Pick<Step, 'confinement' | 'inputs' | 'isExact' | 'isFresh' | 'timeline'> {
   /** The directory in which the commands run, relative to the top of the worktree. Default: the top. */
   readonly directory?: string;
   /** The task's `testReport`: a path or glob relative to `directory`. */
@@ -65,7 +67,8 @@ export async function checkSetup(
     options.onOutput(`setup: ${firstLine(command)}\n`);
     options.onPhase?.('setup');
   };
-  const onNotReusable = (reason: string): void => options.onOutput(`setup cannot be reused: ${firstLine(reason)}\n`);
+  const onNotReusable: Step['onNotReusable'] = (reason, scope) =>
+    options.onOutput(`setup cannot be reused${scope === undefined ? '' : ` for ${scope}`}: ${firstLine(reason)}\n`);
   const result = await guardSharedState(worktree, 'command', () =>
     runSetup(worktree, { ...options, command, onNotReusable, onOutput, timeoutMs: STEP_TIMEOUT_MS }, onStart),
   );

@@ -7,10 +7,14 @@ import { copyLocalInstructions, findLocalInstructions } from './checkout/local-i
 import { recordMiseTrust } from './checkout/mise-trust.ts';
 import { cleanWorktrees } from './cleanup/clean-up.ts';
 import { runsWithLeftovers } from './cleanup/inventory.ts';
+import { removeWorktreeFolder } from './cleanup/remove-worktree.ts';
 import { makeClean } from './open/clean-checkout.ts';
 import { openCheckout } from './open/merge-checkout.ts';
 import { MERGE_FOLDER } from './open/worktree.ts';
 import { findKeptCheckout, recordFolder } from './record/record.ts';
+import { ifStoreFails, removeSetupStores, TRIALS } from './setup/store-directory.ts';
+import { recycleCheckout } from './spares/create.ts';
+import { removeSpares } from './spares/pool.ts';
 
 /** Matches `plan-PID-RANDOM+`, which takes the place of a run's name. No run has such a name, as no id ends with `+`. */
 const PLANNING = /^plan-(\d+)-[0-9a-f]+\+$/;
@@ -64,6 +68,23 @@ export async function withDisposablePlace<T>(
   } finally {
     await inTurn(() => removeCheckouts(run, request));
   }
+}
+
+/** Turns the checkout of a trial into a spare, which the next trial or the run takes. `discardTrials` removes it. */
+export async function leaveTrialCheckout(place: RunPlace): Promise<void> {
+  const checkout = await openCheckout(place).catch(ifStoreFails);
+  if (checkout === undefined) return;
+  const left = { ...checkout, place: { ...place, run: TRIALS } };
+  const recycle = (trash: string) => recycleCheckout(left, trash, { limit: 1 });
+  await removeWorktreeFolder(place.repository, checkout.record, undefined, recycle)
+    .catch(ifStoreFails)
+    .finally(checkout.release);
+}
+
+/** Removes the checkout and the output of `setup` that trials have left, unless a run uses them. */
+export async function discardTrials(repository: string): Promise<void> {
+  await removeSpares({ repository, run: TRIALS });
+  await removeSetupStores(repository, (run) => run === TRIALS);
 }
 
 let latest: Promise<unknown> = Promise.resolve();

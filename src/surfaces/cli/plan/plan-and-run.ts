@@ -15,6 +15,7 @@ import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import type { RunContext } from '#runs/record/context.ts';
+import { discardTrials } from '#work/worktree/planning-checkout.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { askText, confirm } from '../prompt.ts';
 import { tableOptions } from '../reach.ts';
@@ -40,9 +41,13 @@ interface RunnablePlan extends CheckedPlan, Pick<GoalPlan, 'choices'> {
 export async function planAndRun(request: GoalRequest, file: PlanOutput): Promise<void> {
   const deferred: string[] = [];
   let trial: BaseTrial | undefined;
+  let repository: string | undefined;
+  // A run that starts removes what the trial has left together with its own checkouts.
+  const discard = async () => repository && discardTrials(repository);
   const planning = new AbortController();
   const onSettings = async (settings: PlanDraft): Promise<void> => {
     const run = await rehearse(settings, file.invocation, (warning) => deferred.push(warning));
+    repository = run.settings.worktrees?.repository;
     // Without --yes, nothing of the repository runs before the user has confirmed the plan.
     if (file.invocation.flags.yes) trial = tryBase({ run, choices: settings.choices ?? [] }, settings, file.invocation);
     trial?.blocked.addEventListener('abort', () => planning.abort(trial?.blocked.reason));
@@ -63,8 +68,10 @@ export async function planAndRun(request: GoalRequest, file: PlanOutput): Promis
     });
   } finally {
     await trial?.finish({ limitMs: 0 });
+    if (run === undefined) await discard();
   }
-  if (run !== undefined) return startShownRun(run, file.invocation);
+  if (run !== undefined)
+    return startShownRun(run, file.invocation).catch((error: unknown) => discard().then(() => Promise.reject(error)));
   process.exitCode = EXIT.failed;
 }
 

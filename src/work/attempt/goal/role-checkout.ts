@@ -176,8 +176,9 @@ export class RoleCheckout {
       commit: this.restored.length === 0 ? commit : undefined,
       confinement: host.confinement,
       environment: this.environment,
-      // No reuse of `setup` output: old output could fail a criterion, and the tester may modify the new output.
-      inputs: false,
+      inputs: task.worktree.setupInputs,
+      // Outdated output could fail a criterion.
+      isExact: true,
       onOutput,
       onSetupOutput: onOutput,
       setup,

@@ -12,7 +12,7 @@ import { pruneArchives, supersededPatchPath, type TaskArchive } from '../files/a
 import { uncommittedWork } from '../files/provenance.ts';
 import { endAbandonedDaemons, endDaemons } from '../isolation/daemons.ts';
 import { readRecord, recordFile, recordsOf } from '../record/record.ts';
-import { removeSetupStores } from '../setup/store-directory.ts';
+import { removeSetupStores, storeUserOf, TRIALS } from '../setup/store-directory.ts';
 import { poolOf, removeSpares, runsWithSpares, STOP_WAIT_MS } from '../spares/pool.ts';
 import { type InspectedEntry, inspectLeftovers, isAtRisk, readLeftovers, type WorktreeEntry } from './inventory.ts';
 import { type FolderRemoval, removeWorktreeFolder, UNMERGED_REASON } from './remove-worktree.ts';
@@ -77,10 +77,13 @@ export async function cleanWorktrees(repository: string, options: CleanOptions =
   await endAbandonedDaemons(repository);
   const all: CleanedRun[] = [];
   const isSelected = (run: string): boolean => only === undefined || run === only;
-  for (const run of runsWithSpares(repository).filter(isSelected)) {
+  // What a trial has left goes with any run, but not with the place of a planner or of another trial.
+  const isReleased = (run: string): boolean =>
+    isSelected(run) || (run === TRIALS && storeUserOf({ run: only ?? '' }) !== TRIALS);
+  for (const run of runsWithSpares(repository).filter(isReleased)) {
     await removeSpares({ repository, run }, { waitMs: unfinished.has(run) ? STOP_WAIT_MS : undefined });
   }
-  await removeSetupStores(repository, isSelected);
+  await removeSetupStores(repository, isReleased);
   const refsByRun = await readRunRefs({ repository });
   for (const leftovers of await readLeftovers(repository, refsByRun)) {
     const { refs, run } = leftovers;

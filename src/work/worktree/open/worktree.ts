@@ -145,8 +145,7 @@ export async function openFolder(place: RunPlace, target: Target): Promise<Opene
 }
 
 async function checkOutNew(worktree: Worktree, { branch, signal }: Target, state: FolderState): Promise<Opened> {
-  // An agent may have worked in a spare, so `verify` never runs in one.
-  if (state === 'missing' && branch !== undefined) await takeSpare(worktree);
+  if (state === 'missing') await takeSpare(worktree);
   const missing = await populate(worktree, signal, branch);
   // The record has outlived the directory.
   await restoreOwnFiles(worktree);

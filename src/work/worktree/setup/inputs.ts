@@ -1,11 +1,15 @@
 /** Identifies the files on which the output of `setup` depends. */
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, lstatSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { ifMissing, isSystemError } from '#base/errors/errors.ts';
 import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
+import { readSettings } from '../../sandbox/paths.ts';
+import { instructionNames } from '../checkout/instruction-files.ts';
+import { isDependencyPath } from '../files/dependency-folders.ts';
 import { parseInstalls } from './inputs-command.ts';
 import { InputSet, UnknownInputs } from './inputs-set.ts';
 
@@ -18,12 +22,13 @@ interface SetupCommand {
   readonly inputs?: readonly string[] | false | undefined;
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
-  onNotReusable?(reason: string): void;
+  /** Receives the reason why the output cannot be reused at all, or for other commits. */
+  onNotReusable?(reason: string, scope?: 'other commits'): void;
 }
 
 /**
  * A digest of the inputs as they are in the checkout, including untracked and ignored files. It covers neither the command
- * nor its variables. Undefined if the output must not be reused.
+ * nor its variables. Undefined if the inputs are not known.
  */
 export async function setupInputsDigest(worktree: Checkout, step: SetupCommand): Promise<string | undefined> {
   try {
@@ -55,14 +60,40 @@ async function inferredDigest(worktree: Checkout, step: SetupCommand): Promise<s
 }
 
 /**
- * The inferred inputs that `SourceReads` must confirm: those of a command that installs Node packages, whose scripts
- * can find the project. Undefined for other commands; Python packages are built elsewhere.
+ * A digest of all that an unused checkout has, which stands for inputs that are not known: its commit, from which a
+ * build may take its version, and the files that differ from that. Instructions for agents do not count.
+ */
+export async function commitDigest(worktree: Worktree, { signal }: SetupCommand): Promise<string> {
+  const git = async (...args: readonly string[]) => (await gitIn(worktree, args, { signal })).stdout;
+  const [commit, ...lists] = await Promise.all([
+    git('rev-parse', 'HEAD'),
+    git('diff', '--name-only', '-z', '--no-renames', '--ignore-submodules=dirty', 'HEAD', '--'),
+    git('ls-files', '-z', '--others'),
+  ]);
+  const { isSetup } = instructionNames(worktree.place.repository);
+  const hash = createHash('sha256').update(commit);
+  const pauses = new Pauses();
+  for (const file of lists.join('').split('\0').slice(0, -1)) {
+    if (isSetup(file)) continue;
+    const path = join(worktree.path, file);
+    hash.update(JSON.stringify([file, lstatSync(path, { throwIfNoEntry: false })?.size]));
+    // Included packages and large files would take long to read.
+    if (!isDependencyPath(file)) hash.update(readSettings(path) ?? '');
+    await pauses.take();
+  }
+  return hash.digest('hex');
+}
+
+/**
+ * The inputs that `SourceReads` must confirm: listed ones, and those inferred for a command that installs Node packages,
+ * whose scripts can find the project. Undefined for other commands; Python packages are built elsewhere.
  */
 export async function unconfirmedInputs(
   worktree: Checkout,
   step: SetupCommand,
 ): Promise<ReadonlySet<string> | undefined> {
-  if (step.inputs !== undefined || !parseInstalls(step)?.some(({ tool }) => tool === 'node')) return undefined;
+  if (step.inputs !== undefined) return new Set(await listFiles(worktree, step));
+  if (!parseInstalls(step)?.some(({ tool }) => tool === 'node')) return undefined;
   return (await inferInputs(worktree, step))?.files;
 }
 
@@ -79,7 +110,7 @@ async function inferInputs(worktree: Checkout, step: SetupCommand): Promise<Inpu
     }
   } catch (error) {
     if (!(error instanceof UnknownInputs)) throw error;
-    step.onNotReusable?.(`${error.message}; list what it reads in setupInputs`);
+    step.onNotReusable?.(`${error.message}; list what it reads in setupInputs`, 'other commits');
     return undefined;
   }
   return inputs;
@@ -113,7 +144,10 @@ async function digestOf(
     const stats = await stat(join(path, file)).catch(ifMissing);
     // The command may check out a submodule or widen a sparse checkout, and then read what is unknown now.
     if (!stats?.isFile()) {
-      step.onNotReusable?.(`its input "${file}" is not a regular file in the checkout`);
+      step.onNotReusable?.(
+        `its input "${file}" is not a regular file in the checkout`,
+        step.inputs ? undefined : 'other commits',
+      );
       return undefined;
     }
     hash.update(JSON.stringify([file, stats.size, stats.mode & 0o100]));

@@ -11,25 +11,25 @@ import type { setupInputsDigest } from './inputs.ts';
 
 export type SetupStep = Parameters<typeof setupInputsDigest>[1] & { readonly confinement: Confinement | undefined };
 
-/** Variables that differ between the tasks, instances or checkouts of a run. */
-const VARYING =
-  /\b(?:TASK_(?:IDS?|ATTEMPT)|FENCE|TRACEPARENT|AGENT_(?:ID|NAME)|SESSION_ID|RAFT_(?:SLOT|CHECKOUT_ID|TERM|LEADER|ROLE|QUORUM))\b/;
-/** Variables that only some checkouts get, and that do not affect an installation. */
-const IRRELEVANT = /^(?:SWARM_ID|RAFT_MANAGER_(?:DIR|RUN)|MISE_TRUSTED_CONFIG_PATHS)$/;
+/** Variables that differ between the runs, tasks, instances or checkouts of a repository. */
+export const VARYING: RegExp =
+  /\b(?:TASK_(?:IDS?|ATTEMPT)|FENCE|TRACEPARENT|AGENT_(?:ID|NAME)|(?:SESSION|SWARM)_ID|RAFT_(?:SLOT|CHECKOUT_ID|TERM|LEADER|ROLE|QUORUM|MANAGER_(?:DIR|RUN)))\b/;
 
 /**
- * The key under which the output of `setup` is stored. `inputs` is the digest of its input files. Undefined if the
- * command must run in every checkout.
+ * The key under which the output of `setup` is stored. `inputs` is the digest of its input files, if they are known.
+ * Undefined if the command must run in every checkout.
  */
-export function outputKey(worktree: Worktree, step: SetupStep, inputs: string): string | undefined {
+export function outputKey(worktree: Worktree, step: SetupStep, inputs: string | undefined): string | undefined {
   const { command, confinement, directory = '' } = step;
+  if (inputs === undefined && step.inputs !== undefined) return undefined;
   const varying = VARYING.exec(command)?.[0];
   if (varying !== undefined || startsUnmarkedServer(command)) {
     step.onNotReusable?.(varying === undefined ? 'it starts a server' : `it uses ${varying}`);
     return undefined;
   }
-  const environment = withoutGitWrapper(step.environment);
-  const variables = Object.entries(environment).filter(([name]) => !VARYING.test(name) && !IRRELEVANT.test(name));
+  // The paths that mise trusts are those of the checkout, and do not affect an installation.
+  const { MISE_TRUSTED_CONFIG_PATHS: _trusted, ...environment } = withoutGitWrapper(step.environment);
+  const variables = Object.entries(environment).filter(([name]) => !VARYING.test(name));
   // The programs are part of the key, because an upgrade may change what they install.
   const programs = ['node', 'python3', ...programsIn(command).filter((name) => !name.includes('/'))]
     .flatMap((name) => installedPath(name, environment) ?? [])
@@ -37,14 +37,4 @@ export function outputKey(worktree: Worktree, step: SetupStep, inputs: string): 
   const hosts = isStrict(confinement) ? confinement.policyIn(worktree.path).hosts : undefined;
   const paths = confinement?.paths?.toSorted() ?? [];
   return sha256Of(JSON.stringify([inputs, command, directory, variables.sort(), programs, hosts, ...paths]));
-}
-
-/** Whether a command that has no key would get one if the task listed its `setupInputs`. */
-export function lacksInputs({ command, inputs }: SetupStep): boolean {
-  return inputs === undefined && !VARYING.test(command) && !startsUnmarkedServer(command);
-}
-
-/** The key of output that contains the path of this checkout, or of the files of its slot. */
-export function pathBoundKey({ path, slot }: Worktree, key: string): string {
-  return sha256Of(JSON.stringify([key, path, slot]));
 }

@@ -1,14 +1,5 @@
 /** Finds what a run of `setup` has written, and whether a copy of that can replace another run. */
-import {
-  constants,
-  createReadStream,
-  existsSync,
-  lstatSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  statSync,
-} from 'node:fs';
+import { constants, existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { settleStamps } from '#base/shell/file-stamps.ts';
 import { isWithin } from '#base/shell/files.ts';
@@ -19,13 +10,16 @@ import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { hasDaemons } from '../isolation/daemons.ts';
 import { compareStamps, type Stamps, stampTrees } from './file-trees.ts';
+import { findMarks, marksOf } from './own-paths.ts';
 
 export interface Output {
   /** The outermost paths that the command has created, from the top of the checkout. */
   readonly roots: readonly string[];
   readonly stamps: Stamps;
   readonly bytes: number;
-  /** True if the output contains the path of its checkout. */
+  /** The files in which a copy for another checkout must get the path of that checkout. */
+  readonly marked: readonly string[];
+  /** True if the output contains the path of its checkout where it cannot be replaced. */
   readonly isPathBound: boolean;
 }
 
@@ -34,7 +28,6 @@ export type Observation = Output | { readonly reason: string };
 
 /** Matches the tools that by default keep an environment for each checkout in the home directory. */
 const ENVIRONMENT_MANAGER = /\b(?:poetry|pipenv|hatch)\s/;
-const MAX_SYNC_READ_BYTES = 1024 * 1024;
 
 /**
  * Starts to watch what `setup` writes, and returns a function that reports it. Call this before `setup`, and the
@@ -85,22 +78,22 @@ function stampOutside({ path, slot }: Worktree): Promise<Stamps> {
 
 async function inspectFiles(worktree: Worktree, output: Pick<Output, 'roots' | 'stamps'>): Promise<Observation> {
   const top = canonical(worktree.path);
-  const ownPaths = [worktree.path, top, wrapperDirectory(worktree.slot)];
-  // The end of a path is the same in a URL, in quotes and through a link.
-  const marks = [...new Set(ownPaths.map((path) => /[\w.-]*(?:\/[\w.-]+){0,2}$/.exec(path)?.[0] ?? ''))];
+  const marks = marksOf(worktree);
   const pauses = new Pauses();
+  const marked: string[] = [];
   let [bytes, isPathBound] = [0, false];
   for (const path of output.stamps.keys()) {
     const file = join(top, path);
     const stats = lstatSync(file);
     bytes += stats.blocks * 512;
-    if (stats.isSymbolicLink()) {
-      if (leadsToSharedData(top, path)) return { reason: `${path} is a link out of the checkout` };
-      isPathBound ||= marks.some((mark) => readlinkSync(file).includes(mark));
-    } else if (stats.isFile()) isPathBound ||= await containsAny(file, stats.size, marks);
+    if (stats.isSymbolicLink() && leadsToSharedData(top, path))
+      return { reason: `${path} is a link out of the checkout` };
+    const found = !isPathBound && (stats.isFile() || stats.isSymbolicLink()) ? await findMarks(file, marks) : 'none';
+    if (found === 'replaceable') marked.push(path);
+    if (found === 'fixed') isPathBound = true;
     await pauses.take();
   }
-  return { ...output, bytes, isPathBound };
+  return { ...output, bytes, isPathBound, marked };
 }
 
 /**
@@ -112,15 +105,4 @@ function leadsToSharedData(top: string, link: string): boolean {
   if (isWithin(top, target)) return false;
   const stats = statSync(target, { throwIfNoEntry: false });
   return !stats?.isFile() || (stats.mode & constants.S_IXUSR) === 0;
-}
-
-async function containsAny(file: string, size: number, marks: readonly string[]): Promise<boolean> {
-  const hasMark = (content: Buffer): boolean => marks.some((mark) => content.includes(mark));
-  if (size <= MAX_SYNC_READ_BYTES) return hasMark(readFileSync(file));
-  let window = Buffer.alloc(0);
-  for await (const chunk of createReadStream(file, { highWaterMark: MAX_SYNC_READ_BYTES })) {
-    window = Buffer.concat([window.subarray(-marks.join('').length), chunk]);
-    if (hasMark(window)) return true;
-  }
-  return false;
 }

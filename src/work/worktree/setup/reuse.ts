@@ -1,6 +1,7 @@
 /** Decides between restoring the output of `setup`, waiting for another checkout's, and running the command. */
 import { join } from 'node:path';
 import { messageOf } from '#base/errors/errors.ts';
+import { sha256Of } from '#base/shell/digest.ts';
 import { type Timeline, timed } from '#base/state/timeline.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { lockOneOf } from '../../git/locks.ts';
@@ -9,34 +10,54 @@ import { isDependencyPath } from '../files/dependency-folders.ts';
 import { attributeRepositories } from '../files/nested-repositories.ts';
 import { asSetup, uncommittedWork } from '../files/provenance.ts';
 import { confinedPythonLayer } from '../isolation/environment.ts';
-import { unconfirmedInputs } from './inputs.ts';
-import { lacksInputs, pathBoundKey, type SetupStep } from './key.ts';
-import { type Observation, watchSetup } from './output.ts';
+import { commitDigest, unconfirmedInputs } from './inputs.ts';
+import type { SetupStep } from './key.ts';
+import { type Observation, type Output, watchSetup } from './output.ts';
+import { findOutsideEffect, isScript } from './scripts.ts';
 import { SourceReads } from './source-reads.ts';
-import { hasRecurringPath, readEntry, restoreOutput, saveOutput, writeEntry } from './store.ts';
-import { createEntryDirectory, ifStoreFails } from './store-directory.ts';
+import type { SetupState } from './state.ts';
+import { type Entry, hasRecurringPath, readEntry, restoreOutput, saveOutput, writeEntry } from './store.ts';
+import { createEntryDirectory, ifStoreFails, storeUserOf, TRIALS, useStore } from './store-directory.ts';
 
-type ReusableStep = SetupStep & {
-  /** See `outputKey`. */
-  readonly key: string | undefined;
+export interface ReuseOptions {
+  /** True to run `setup` even if earlier output could be reused. */
   readonly isFresh?: boolean | undefined;
-  readonly timeoutMs: Millis;
-  readonly timeline?: Timeline | undefined;
-};
+  /**
+   * True if nothing would repeat a failure with a fresh `setup`. If the command has read more than its `setupInputs`,
+   * only the output of the same commit is then reused.
+   */
+  readonly isExact?: boolean | undefined;
+}
+
+type ReusableStep = SetupStep &
+  ReuseOptions &
+  Pick<SetupState, 'key' | 'lacksInputs'> & { readonly timeoutMs: Millis; readonly timeline?: Timeline | undefined };
 
 interface Request {
   readonly worktree: Worktree;
   readonly step: ReusableStep;
+  /** False if the command must run here. Its output may still serve other checkouts. */
+  readonly mayRestore: boolean;
+  /** What the output may depend on besides the inputs, and its value in this checkout. */
+  readonly bounds: Readonly<Record<Bound, string>>;
+}
+
+type Bound = 'commit-bound' | 'path-bound';
+
+/** The place in the store for the output of one checkout. */
+interface Location {
   readonly key: string;
+  /** The bounds that `key` includes. */
+  readonly bounds: readonly Bound[];
+  readonly entry?: Entry | undefined;
+  /** Set while other checkouts wait for this one to write the entry. */
+  readonly unlock?: () => void;
 }
 
 interface Watch {
   readonly reads: SourceReads | undefined;
   observe(): Promise<Observation>;
 }
-
-/** Matches the tools that write the checkout's path into their output, so waiting for another checkout gains nothing. */
-const WRITES_OWN_PATH = /\b(?:pnpm|venv|virtualenv|uv|poetry|pipenv|pdm|pip3?)\b/;
 
 /**
  * Gives a checkout that nothing has used since `populate` the stored output of `setup`, or else calls `run` and stores
@@ -47,60 +68,82 @@ export async function reuseOrRun<T extends { readonly kind: string }>(
   step: ReusableStep,
   run: (reads?: SourceReads) => Promise<T>,
 ): Promise<T | 'reused'> {
-  const { key } = step;
-  if (key === undefined) return lacksInputs(step) ? timed(step.timeline, 'unknown-inputs', run) : run();
-  const request = { worktree, step, key };
   const reportFailure = (error: unknown): undefined => {
     ifStoreFails(error);
     if (!step.signal.aborted) step.onNotReusable?.(messageOf(error));
   };
-  const unlock = await awaitFirstInstall(request).catch(ifStoreFails);
+  const request = await prepare(worktree, step).catch(reportFailure);
+  const { key = '' } = step;
+  const location = request && (await locate(request, { key, bounds: [] }).catch(ifStoreFails));
+  if (request === undefined || location === undefined) return run();
   try {
-    const lookup = step.isFresh ? 'missing' : await tryRestore(request).catch(reportFailure);
+    const lookup = await tryRestore(request, location).catch(reportFailure);
     if (lookup === 'reused') return lookup;
     const watch = lookup === 'not-reusable' ? undefined : await startWatching(request).catch(reportFailure);
-    if (watch === undefined) unlock?.();
-    const result = await run(watch?.reads);
-    if (result.kind === 'passed' && watch !== undefined) await store(request, watch).catch(reportFailure);
+    if (watch === undefined) location.unlock?.();
+    const result = await timed(step.lacksInputs ? step.timeline : undefined, 'unknown-inputs', () => run(watch?.reads));
+    if (result.kind === 'passed' && watch !== undefined) await store(request, location, watch).catch(reportFailure);
+    // Otherwise those that wait would fail one after another. After a kill or a stop, the next of them takes over.
+    if (watch !== undefined && !step.signal.aborted && (await readEntry(worktree, location.key)) === undefined)
+      await writeEntry(worktree, location.key, { kind: 'failed' }).catch(ifStoreFails);
     return result;
   } finally {
-    unlock?.();
+    location.unlock?.();
   }
+}
+
+/** Undefined if the store has nothing to do with this run of the command. */
+async function prepare(worktree: Worktree, step: ReusableStep): Promise<Request | undefined> {
+  const { confinement, directory = '', environment, isFresh, key, signal } = step;
+  const effect = key !== undefined && isScript(step) ? findOutsideEffect(worktree, step, []) : undefined;
+  if (effect !== undefined) step.onNotReusable?.(effect);
+  if (key === undefined || effect !== undefined) return undefined;
+  // The Python layer is created now, because output may link to it, and it must not count as an effect of the command.
+  await confinedPythonLayer(worktree, confinement, { cwd: join(worktree.path, directory), environment, signal });
+  await useStore(worktree);
+  // A script may have an effect that nothing shows, so it runs wherever `verify` decides what lands.
+  const isDecisive = /merge\d*\+$/.test(worktree.record) && storeUserOf(worktree.place) !== TRIALS;
+  const commit = await commitDigest(worktree, step);
+  const bounds = { 'commit-bound': commit, 'path-bound': `${worktree.slot}:${worktree.path}` };
+  return { worktree, step, bounds, mayRestore: !isFresh && !(isDecisive && isScript(step)) };
 }
 
 /**
- * Waits while another checkout runs `setup` with the same key. If this checkout is the first, returns the function that
- * releases its lock. The others keep no lock, so after a failure they all install at once.
+ * Follows the entries that lead to narrower keys. If the last is missing, waits while another checkout runs `setup` for
+ * it, and otherwise locks it.
+ *
+ * @throws SwarmError DATA_LOCKED instead of waiting for output that the checkout may not use.
  */
-async function awaitFirstInstall({ key, step, worktree }: Request): Promise<(() => void) | undefined> {
-  const { command, isFresh, signal, timeoutMs } = step;
-  if (isFresh || WRITES_OWN_PATH.test(command) || (await readEntry(worktree, key)) !== undefined) return undefined;
-  let isFirst = true;
-  const onWait = (): void => {
-    isFirst = false;
-  };
-  const directory = await createEntryDirectory(worktree, key);
-  const unlock = await lockOneOf([directory], { hasHeartbeat: true, onWait, signal, timeoutMs });
-  if (isFirst) return unlock;
-  unlock();
-  return undefined;
+async function locate(request: Request, location: Location): Promise<Location> {
+  const { mayRestore, step, worktree } = request;
+  let entry = await readEntry(worktree, location.key);
+  if (entry === undefined) {
+    const options = { hasHeartbeat: true, signal: step.signal, timeoutMs: mayRestore ? step.timeoutMs : 0 };
+    const unlock = await lockOneOf([await createEntryDirectory(worktree, location.key)], options);
+    entry = await readEntry(worktree, location.key);
+    if (entry === undefined) return { ...location, unlock };
+    unlock();
+  }
+  if (entry.kind === 'commit-bound' || (entry.kind === 'stored' && entry.readsMore && step.isExact))
+    return locate(request, narrowed(request, location, 'commit-bound'));
+  if (entry.kind === 'path-bound' && hasRecurringPath(worktree))
+    return locate(request, narrowed(request, location, 'path-bound'));
+  return { ...location, entry };
 }
 
-async function tryRestore(request: Request): Promise<'missing' | 'not-reusable' | 'reused'> {
-  const { key, step, worktree } = request;
-  const entry = await readEntry(worktree, key);
-  if (entry === undefined) return 'missing';
-  switch (entry.kind) {
-    case 'declined':
-      step.onNotReusable?.(entry.reason);
-      return 'not-reusable';
-    case 'path-bound':
-      return hasRecurringPath(worktree) ? tryRestore({ ...request, key: pathBoundKey(worktree, key) }) : 'not-reusable';
-    case 'stored': {
-      const restore = () => restoreOutput(worktree, { ...entry, key }, step.signal);
-      return (await asSetup(worktree, () => attributeRepositories(worktree, restore))) ? 'reused' : 'not-reusable';
-    }
-  }
+function narrowed(request: Request, { bounds, key }: Location, bound: Bound): Location {
+  return { key: sha256Of(`${key} ${request.bounds[bound]}`), bounds: [...bounds, bound] };
+}
+
+async function tryRestore(
+  { mayRestore, step, worktree }: Request,
+  { entry, key }: Location,
+): Promise<'missing' | 'not-reusable' | 'reused'> {
+  if (entry === undefined || entry.kind === 'failed' || step.isFresh) return 'missing';
+  if (entry.kind === 'declined') step.onNotReusable?.(entry.reason);
+  if (entry.kind !== 'stored' || !mayRestore) return 'not-reusable';
+  const restore = () => restoreOutput(worktree, { ...entry, key }, step.signal);
+  return (await asSetup(worktree, () => attributeRepositories(worktree, restore))) ? 'reused' : 'not-reusable';
 }
 
 /**
@@ -108,33 +151,48 @@ async function tryRestore(request: Request): Promise<'missing' | 'not-reusable' 
  * or on the files of a pre hook.
  */
 async function startWatching({ step, worktree }: Request): Promise<Watch | undefined> {
-  const { command, confinement, directory = '', environment, signal } = step;
+  const { command, signal } = step;
   const untracked = (await gitIn(worktree, ['ls-files', '-z', '--others'], { signal })).stdout.split('\0').slice(0, -1);
   if (untracked.some(isDependencyPath)) return undefined;
   if (untracked.length > 0 && (await uncommittedWork(worktree)).length > 0) return undefined;
-  // The Python layer is created now, so that it does not count as an effect of the command.
-  const cwd = join(worktree.path, directory);
-  await confinedPythonLayer(worktree, confinement, { cwd, environment, signal });
-  const inputs = await unconfirmedInputs(worktree, step);
+  const inputs = step.lacksInputs ? new Set<string>() : await unconfirmedInputs(worktree, step);
   const observe = await watchSetup(worktree, command);
   return observe && { observe, reads: inputs && new SourceReads(worktree, inputs) };
 }
 
-async function store({ key, step, worktree }: Request, { observe, reads }: Watch): Promise<void> {
-  const ownKey = pathBoundKey(worktree, key);
+async function store(request: Request, location: Location, { observe, reads }: Watch): Promise<void> {
+  const { step, worktree } = request;
   // Suspect output is removed first, even if the new output cannot be stored.
-  for (const suspect of step.isFresh ? [key, ownKey] : []) {
-    if ((await readEntry(worktree, suspect))?.kind === 'stored') await writeEntry(worktree, suspect, undefined);
-  }
-  const output = await observe();
+  if (location.entry?.kind === 'stored') await writeEntry(worktree, location.key, undefined);
   const decline = (reason: string): Promise<void> => {
     step.onNotReusable?.(reason);
-    return writeEntry(worktree, key, { kind: 'declined', reason });
+    return writeEntry(worktree, location.key, { kind: 'declined', reason });
   };
+  const output = await observe();
   if ('reason' in output) return decline(output.reason);
-  const otherInput = reads?.findOtherInput(output.stamps.keys());
-  if (otherInput !== undefined) return decline(`${otherInput}; list its inputs in setupInputs`);
-  if (!output.isPathBound) return saveOutput(worktree, key, output, step.signal);
-  await writeEntry(worktree, key, { kind: 'path-bound' });
-  if (hasRecurringPath(worktree)) await saveOutput(worktree, ownKey, output, step.signal);
+  const effect = isScript(step) ? findOutsideEffect(worktree, step, reads?.otherFiles()) : undefined;
+  return effect === undefined ? saveNarrowly(request, location, { output, reads }) : decline(effect);
+}
+
+/** Saves the output under a key that has all that it depends on, and leads from `location` to that key. */
+async function saveNarrowly(
+  request: Request,
+  location: Location,
+  { output, reads }: Pick<Watch, 'reads'> & { readonly output: Output },
+): Promise<void> {
+  const { step, worktree } = request;
+  let target = location;
+  const bind = async (kind: Bound): Promise<void> => {
+    if (target.bounds.includes(kind)) return;
+    await writeEntry(worktree, target.key, { kind });
+    target = narrowed(request, target, kind);
+  };
+  const isInferred = step.inputs === undefined && !step.lacksInputs;
+  const otherInput = isInferred ? reads?.findOtherInput(output.stamps.keys()) : undefined;
+  if (otherInput !== undefined) step.onNotReusable?.(`${otherInput}; list its inputs in setupInputs`, 'other commits');
+  if (step.lacksInputs || otherInput !== undefined) await bind('commit-bound');
+  if (output.isPathBound) await bind('path-bound');
+  if (output.isPathBound && !hasRecurringPath(worktree)) return;
+  const readsMore = !isInferred && !target.bounds.includes('commit-bound') && reads?.otherFiles()?.length !== 0;
+  await saveOutput(worktree, target.key, { ...output, readsMore }, step.signal);
 }

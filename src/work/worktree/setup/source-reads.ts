@@ -1,10 +1,11 @@
-/** Checks inferred inputs against access times, because the install script of any dependency can read the project's sources. */
+/** Checks the inputs of `setup` against access times, because the install script of any dependency can read the project's sources. */
 import { readFileSync, type Stats } from 'node:fs';
 import { orElse } from '#base/errors/errors.ts';
 import { utimesSync } from '#base/shell/files.ts';
 import { ifInaccessible, statsOf } from '#base/shell/restricted-paths.ts';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
+import { readSettings } from '../../sandbox/paths.ts';
 
 /** Matches the files that installers, git and the sandbox read without an effect on the installed code. */
 const METADATA =
@@ -16,15 +17,23 @@ export class SourceReads {
   readonly #worktree: Worktree;
   readonly #inputs: ReadonlySet<string>;
   readonly #read: string[] = [];
+  #hasAccessTimes = true;
 
   constructor(worktree: Worktree, inputs: ReadonlySet<string>) {
     this.#worktree = worktree;
     this.#inputs = inputs;
   }
 
+  /** The tracked files that the command has read besides its inputs; undefined if the file system does not say. */
+  otherFiles(): readonly string[] | undefined {
+    return this.#hasAccessTimes
+      ? this.#read.filter((path) => !this.#inputs.has(path) && !METADATA.test(path))
+      : undefined;
+  }
+
   /** Why the output, given as its paths, may depend on more than the inputs; undefined if it does not. Call it after `watch`. */
   findOtherInput(output: Iterable<string>): string | undefined {
-    const source = this.#read.find((path) => !this.#inputs.has(path) && !METADATA.test(path));
+    const source = this.otherFiles()?.[0];
     if (source !== undefined) return `it reads ${source}`;
     // Every installer reads a manifest, so this file system records reads. A lock file may have been replaced instead.
     if (this.#read.some((path) => path.endsWith('package.json'))) return undefined;
@@ -53,9 +62,19 @@ export class SourceReads {
       if (statsOf(`${this.#worktree.path}/${path}`)?.atimeMs !== before) this.#read.push(path);
       await pauses.take();
     }
+    if (this.#read.length === 0) this.#hasAccessTimes = this.#recordsOwnRead(accessTimes);
     // Otherwise plumbing commands report the files with new times as modified.
     await gitIn(this.#worktree, ['update-index', '-q', '--refresh'], { exitCodes: [1, 128] });
     return result;
+  }
+
+  /** Whether a read of our own changes one of these access times. It tells a command that reads nothing from `noatime`. */
+  #recordsOwnRead(accessTimes: ReadonlyMap<string, number>): boolean {
+    for (const [path, before] of accessTimes) {
+      const file = `${this.#worktree.path}/${path}`;
+      if (readSettings(file)?.length) return statsOf(file)?.atimeMs !== before;
+    }
+    return true;
   }
 
   /**

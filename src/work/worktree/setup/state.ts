@@ -10,6 +10,8 @@ import { readEntry } from './store.ts';
 export interface SetupState {
   /** See `outputKey`. */
   readonly key: string | undefined;
+  /** True if the inputs are neither listed nor inferred, so that only checkouts of one commit can share the output. */
+  readonly lacksInputs: boolean;
   /** Identifies the inputs. Call it once `setup` has passed. */
   stamp(): Promise<string>;
   /** True if the inputs are those of an earlier `stamp`. */
@@ -26,17 +28,18 @@ export async function readSetupState(worktree: Worktree, step: SetupStep): Promi
     setupInputsDigest(worktree, step),
     gitIn(worktree, ['ls-files', '--stage', '-z'], { signal }),
   ]);
-  const key = digest === undefined ? undefined : outputKey(worktree, step, digest);
+  const key = outputKey(worktree, step, digest);
   const ofInputs = sha256Of(JSON.stringify([command, directory, digest]));
   const ofAllFiles = sha256Of(`${ofInputs}${index.stdout}`);
   const areInputsKnown = async (): Promise<boolean> => {
     if (step.inputs !== undefined) return digest !== undefined;
-    // An install script may read more than was inferred, in which case the store has declined its output.
+    // An install script may read more than was inferred, in which case the store has bound its output to a commit.
     const entry = key === undefined ? undefined : await readEntry(worktree, key);
-    return entry !== undefined && entry.kind !== 'declined';
+    return entry?.kind === 'stored' || entry?.kind === 'path-bound';
   };
   return {
     key,
+    lacksInputs: digest === undefined,
     stamp: async () => ((await areInputsKnown()) ? ofInputs : ofAllFiles),
     matches: (stamp) => stamp === ofInputs || stamp === ofAllFiles,
   };

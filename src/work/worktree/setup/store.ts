@@ -19,6 +19,7 @@ import { removeInBackground } from '../files/remove-all.ts';
 import { readStored, writeStored } from '../record/record.ts';
 import { compareStamps, copyTrees, discardTree, isPresent, moveTrees, type Stamps, stampTrees } from './file-trees.ts';
 import type { Output } from './output.ts';
+import { type Marks, marksOf, replaceMarks } from './own-paths.ts';
 import { createEntryDirectory, entryDirectory, ifStoreFails, pathsIn } from './store-directory.ts';
 
 /**
@@ -30,19 +31,38 @@ const MAX_AGE_MS: Millis = 24 * 60 * 60_000;
 const MIN_FREE_COPIES = 4;
 
 const entrySchema = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('stored'), id: z.string(), roots: z.array(z.string()).readonly(), bytes: z.number() }),
-  z.object({ kind: z.literal('path-bound') }),
+  z.object({
+    kind: z.literal('stored'),
+    id: z.string(),
+    roots: z.array(z.string()).readonly(),
+    bytes: z.number(),
+    /** See `Output.marked`. */
+    marked: z.array(z.string()).readonly().default([]),
+    /** True if the command may have read tracked files that its `setupInputs` lack. */
+    readsMore: z.boolean().default(true),
+  }),
+  // The output is under a narrower key, which has the path or the commit of a checkout.
+  z.object({ kind: z.enum(['path-bound', 'commit-bound']) }),
+  // The last run has stored nothing, so checkouts do not wait for each other.
+  z.object({ kind: z.literal('failed') }),
   z.object({ kind: z.literal('declined'), reason: z.string() }),
 ]);
 const datedEntrySchema = z.object({ entry: entrySchema, writtenAt: z.number() });
-/** The manifest of one copy of the output: its origin, and the stamps of its files. */
+/** The manifest of one copy of the output: its origin, the checkout whose path it has, and the stamps of its files. */
 const manifestSchema = z.object({
   key: z.string().regex(/^\w+$/),
   id: z.string(),
+  marks: z.array(z.string()).readonly().default([]),
   stamps: z.array(z.tuple([z.string(), z.string()])),
 });
 
 export type Entry = z.infer<typeof entrySchema>;
+
+/** What is known of the files of one copy. */
+interface Copy {
+  readonly marks: Marks;
+  readonly stamps: Stamps;
+}
 
 export interface StoredOutput extends Omit<Extract<Entry, { kind: 'stored' }>, 'kind'> {
   readonly key: string;
@@ -67,10 +87,16 @@ export async function writeEntry(worktree: Worktree, key: string, entry: Entry |
 }
 
 /** Copies the output of a `setup` that has just passed into the store. */
-export async function saveOutput(worktree: Worktree, key: string, output: Output, signal: AbortSignal): Promise<void> {
-  const { bytes, roots } = output;
+export async function saveOutput(
+  worktree: Worktree,
+  key: string,
+  output: Output & Pick<StoredOutput, 'readsMore'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { bytes, marked, readsMore, roots } = output;
   await requireRoom(await createEntryDirectory(worktree, key), bytes);
-  const stored = { key, id: `output-${randomUUID()}`, roots, bytes };
+  const entry = { kind: 'stored', id: `output-${randomUUID()}`, roots, bytes, marked, readsMore } as const;
+  const [stored, marks] = [{ ...entry, key }, marksOf(worktree)];
   const original = copyDirectory(worktree, stored, 'original');
   try {
     await copyTrees(roots, { from: worktree.path, to: filesOf(original) }, signal);
@@ -79,9 +105,9 @@ export async function saveOutput(worktree: Worktree, key: string, output: Output
       throw new SwarmError('BAD_INPUT', 'its output changed while it was copied');
     }
     await settleStamps(original);
-    await writeManifest(original, stored, stamps);
-    await writeManifest(worktree.record, stored, output.stamps);
-    await writeEntry(worktree, key, { kind: 'stored', id: stored.id, roots, bytes });
+    await writeManifest(original, stored, { marks, stamps });
+    await writeManifest(worktree.record, stored, { marks, stamps: output.stamps });
+    await writeEntry(worktree, key, entry);
   } catch (error) {
     await discardTree(dirname(original));
     throw error;
@@ -93,20 +119,32 @@ async function requireRoom(directory: string, bytes: number): Promise<void> {
   if (bavail * bsize < MIN_FREE_COPIES * bytes) throw new SwarmError('DISK_FULL', 'disk space is short');
 }
 
-/** Puts an unchanged copy of the output into the checkout. If it returns false or throws, it has added no file there. */
+/**
+ * Puts a copy of the output into the checkout, unchanged except for the checkout's path. If it returns false or throws,
+ * it has added no file there.
+ */
 export async function restoreOutput(worktree: Worktree, stored: StoredOutput, signal: AbortSignal): Promise<boolean> {
-  const { key, roots } = stored;
+  const { key, marked, roots } = stored;
   const isFree = (root: string) => hasDirectory(worktree, dirname(root)) && !isPresent(join(worktree.path, root));
   if (!roots.every(isFree)) return false;
   const draft = copyDirectory(worktree, stored, `draft-${randomUUID()}`);
   try {
     utimesSync(entryDirectory(worktree, key), new Date(), new Date());
-    let stamps = await takeSetAside(worktree, roots, draft).catch(ifStoreFails);
-    if (stamps === undefined) {
+    let copy = await takeSetAside(worktree, roots, draft).catch(ifStoreFails);
+    if (copy === undefined) {
       await discardTree(draft);
-      stamps = await copyOriginal(roots, draft, signal);
+      copy = await copyOriginal(roots, draft, signal);
     }
-    await writeManifest(worktree.record, stored, stamps);
+    const marks = marksOf(worktree);
+    if (marked.length > 0 && copy.marks.join() !== marks.join()) {
+      await replaceMarks(
+        marked.map((path) => join(filesOf(draft), path)),
+        { from: copy.marks, to: marks },
+      );
+      await settleStamps(draft);
+      copy = { marks, stamps: await stampTrees(filesOf(draft), roots) };
+    }
+    await writeManifest(worktree.record, stored, copy);
     await moveTrees(roots, { from: filesOf(draft), to: worktree.path });
     return true;
   } catch (error) {
@@ -180,29 +218,30 @@ function listSetAside(worktree: Worktree): string[] {
 }
 
 /** Moves a used copy to `draft`, and deletes what was added to it, such as caches. Undefined unless the rest is intact. */
-async function takeSetAside(worktree: Worktree, roots: readonly string[], draft: string): Promise<Stamps | undefined> {
+async function takeSetAside(worktree: Worktree, roots: readonly string[], draft: string): Promise<Copy | undefined> {
   for (const copy of pathsIn(dirname(draft)).filter((path) => basename(path).startsWith(asidePrefix(worktree)))) {
     const isTaken = await rename(copy, draft).then(() => true, ifStoreFails);
     if (!isTaken) continue;
-    const before = await readStamps(draft);
+    const { marks, stamps: before } = await readCopy(draft);
     const { added, changed } = compareStamps({ before, after: await stampTrees(filesOf(draft), roots) });
     if (changed.length > 0 || before.size === 0) return undefined;
     for (const path of added) await rm(join(filesOf(draft), path), { recursive: true });
-    return before;
+    return { marks, stamps: before };
   }
   return undefined;
 }
 
-async function copyOriginal(roots: readonly string[], draft: string, signal: AbortSignal): Promise<Stamps> {
+async function copyOriginal(roots: readonly string[], draft: string, signal: AbortSignal): Promise<Copy> {
   const original = join(dirname(draft), 'original');
   await mkdir(draft);
   await copyTrees([basename(filesOf(original))], { from: original, to: draft }, signal);
   // The original is checked after the copy, so that a change during the copy counts.
-  if (!(await isUnchanged(filesOf(original), { roots, stamps: await readStamps(original) }))) {
+  const { marks, stamps } = await readCopy(original);
+  if (!(await isUnchanged(filesOf(original), { roots, stamps }))) {
     throw new SwarmError('DATA_DAMAGED', 'its stored output was changed');
   }
   await settleStamps(draft);
-  return stampTrees(filesOf(draft), roots);
+  return { marks, stamps: await stampTrees(filesOf(draft), roots) };
 }
 
 async function isUnchanged(top: string, { roots, stamps }: Pick<Output, 'roots' | 'stamps'>): Promise<boolean> {
@@ -238,10 +277,11 @@ function manifestFile(directory: string): string {
   return join(directory, 'output.json');
 }
 
-async function readStamps(copy: string): Promise<Stamps> {
-  return new Map((await readStored(manifestFile(copy), manifestSchema))?.stamps);
+async function readCopy(directory: string): Promise<Copy> {
+  const { marks = [], stamps } = (await readStored(manifestFile(directory), manifestSchema)) ?? {};
+  return { marks, stamps: new Map(stamps) };
 }
 
-function writeManifest(directory: string, { id, key }: StoredOutput, stamps: Stamps): Promise<void> {
-  return writeStored(manifestFile(directory), { key, id, stamps: [...stamps] });
+function writeManifest(directory: string, { id, key }: StoredOutput, { marks, stamps }: Copy): Promise<void> {
+  return writeStored(manifestFile(directory), { key, id, marks, stamps: [...stamps] });
 }

@@ -19,7 +19,7 @@ import { removeEmptyParents, trashOf } from '../checkout/remove-checkout.ts';
 import { removeAll, removeInBackground } from '../files/remove-all.ts';
 import { checkoutStateFile } from '../record/checkout-state.ts';
 import { readStored, writeStored } from '../record/record.ts';
-import { ifStoreFails } from '../setup/store-directory.ts';
+import { ifStoreFails, TRIALS } from '../setup/store-directory.ts';
 
 type Run = Pick<RunPlace, 'repository' | 'run'>;
 
@@ -71,11 +71,15 @@ export async function addSpare(
   return false;
 }
 
-/** Gives the files of a spare, if there is one, to a worktree that has only its `.git`. The caller must `populate` it. */
+/**
+ * Gives the files of a spare, if there is one, to a worktree that has only its `.git`. The caller must `populate` it. An
+ * agent may have worked in a run's spare, so a checkout for `verify` gets only the one that a trial has left.
+ */
 export async function takeSpare({ path, place, record: taker }: Worktree): Promise<void> {
   const take = async (record: string): Promise<boolean> => {
-    if (!isComplete(record)) return false;
-    const spare = pathOf(record, dirname(path));
+    const location = await readStored(locationFile(record), locationSchema);
+    if (location === undefined || !isComplete(record)) return false;
+    const spare = pathOf(record, location.parent);
     await rename(checkoutStateFile(record), checkoutStateFile(taker));
     await writeFile(join(spare, '.git'), await readFile(join(path, '.git')));
     // After a crash, git accepts a missing directory, but not one without `.git`.
@@ -87,9 +91,11 @@ export async function takeSpare({ path, place, record: taker }: Worktree): Promi
       throw error;
     }
     await rm(trashOf(path), { recursive: true });
+    await removeEmptyParents(spare);
     return true;
   };
-  for (const record of recordsIn(place).filter(isComplete)) {
+  const records = [...recordsIn({ ...place, run: TRIALS }), ...(taker.endsWith('+') ? [] : recordsIn(place))];
+  for (const record of records.filter(isComplete)) {
     if (await withLock(record, () => take(record)).catch(ifStoreFails)) return;
   }
 }

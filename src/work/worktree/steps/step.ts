@@ -16,13 +16,13 @@ import { daemonMark, endDaemons, hasDaemons } from '../isolation/daemons.ts';
 import { runIsolated } from '../isolation/environment.ts';
 import { unshareFiles } from '../isolation/shared-files.ts';
 import { changeRecord, readRecord } from '../record/record.ts';
-import { reuseOrRun } from '../setup/reuse.ts';
+import { type ReuseOptions, reuseOrRun } from '../setup/reuse.ts';
 import type { SourceReads } from '../setup/source-reads.ts';
 import { readSetupState } from '../setup/state.ts';
 import { removeDependencyLinks } from './dependency-links.ts';
 
 /** A command of the plan that this program runs in a worktree. */
-export interface Step {
+export interface Step extends ReuseOptions {
   /** A script for bash. */
   readonly command: string;
   /** Where the command runs, relative to the top of the worktree. Default: the top. */
@@ -31,8 +31,6 @@ export interface Step {
   readonly report?: string | undefined;
   /** The task's `setupInputs`. Only `setup` uses them. Default: they are inferred. */
   readonly inputs?: readonly string[] | false | undefined;
-  /** True to run `setup` even if earlier output could be reused. */
-  readonly isFresh?: boolean | undefined;
   /** The whole environment; `RAFT_SLOT` and the variables of `daemonMark` are added. */
   readonly environment: Readonly<Record<string, string>>;
   /** The sandbox of the command. Undefined if it is off, or the machine has none. */
@@ -42,8 +40,8 @@ export interface Step {
   /** Aborting ends the command and all that it has started. */
   readonly signal: AbortSignal;
   onOutput?(text: string): void;
-  /** Receives the reason why the output of `setup` cannot be reused. */
-  onNotReusable?(reason: string): void;
+  /** Receives the reason why the output of `setup` cannot be reused at all, or for other commits. */
+  onNotReusable?(reason: string, scope?: 'other commits'): void;
 }
 
 /**
@@ -84,7 +82,7 @@ export async function runSetup(worktree: Worktree, step: Step, onStart?: () => v
     return runSetupCommand(worktree, step, reads);
   };
   const result = await timed(step.timeline, 'setup', async () =>
-    isUnused ? reuseOrRun(worktree, { ...step, key: state.key }, run) : run(),
+    isUnused ? reuseOrRun(worktree, { ...step, ...state }, run) : run(),
   );
   if (result !== 'reused' && result.kind !== 'passed') return result;
   await changeRecord(worktree.record, {

@@ -58,7 +58,7 @@ test.for([
   { script: 'postinstall', second: 'ran' },
   { script: 'test', second: 'reused' },
 ])('where no read is recorded, a dependency with the script $script gives $second', async ({ script, second }) => {
-  const { repository, setUpQueue, step } = await runWithSetup(
+  const { commit, repository, setUpQueue, step } = await runWithSetup(
     { 'package.json': '{}', 'package-lock.json': '' },
     { command: 'npm ci' },
   );
@@ -66,5 +66,7 @@ test.for([
   write(repository.folder, { 'bin/npm': `#!/bin/sh\n${install}\nrm package-lock.json; touch package-lock.json\n` });
   chmodSync(join(repository.folder, 'bin/npm'), 0o755);
   const environment = { ...step.environment, ...pathWith(join(repository.folder, 'bin')) };
-  expect([await setUpQueue({ environment }), await setUpQueue({ environment })]).toEqual(['ran', second]);
+  await setUpQueue({ environment });
+  commit('touch source');
+  expect(await setUpQueue({ environment })).toBe(second);
 });

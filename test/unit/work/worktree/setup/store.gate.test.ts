@@ -1,10 +1,12 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Worktree } from '#work/git/place.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { uncommittedWork, writtenBy } from '#work/worktree/files/provenance.ts';
 import { endDaemons } from '#work/worktree/isolation/daemons.ts';
+import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { setAsideOutput } from '#work/worktree/setup/store.ts';
 import { runSetup } from '#work/worktree/steps/step.ts';
 import { bash } from '../../../../support/worktree/isolation.ts';
@@ -76,14 +78,14 @@ test.for([
 ])('a store with $why is replaced', async ({ script }) => {
   const { openTask, queue, setUp, setUpQueue } = await project();
   await setUp(await openTask('a'));
-  bash(queue.path, `cd ../setup=*; ${script}`);
+  bash(queue.path, `cd ../../setup=*; ${script}`);
   expect([await setUpQueue(), await setUpQueue(), read(queue.path, DEP)]).toEqual(['ran', 'reused', 'v1']);
 });
 
 test('setup passes when the store cannot be written', async () => {
   const { queue, setUpQueue } = await project();
   await setUpQueue();
-  bash(queue.path, 'set -- ../setup=*; rm -r "$1"; touch "$1"');
+  bash(queue.path, 'set -- ../../setup=*; rm -r "$1"; touch "$1"');
   expect(await setUpQueue()).toBe('ran');
 });
 
@@ -108,17 +110,93 @@ test('a fresh setup replaces the stored output', async () => {
   expect(read(queue.path, 'runs')).toBe('xx');
 });
 
-test.for(['pwd >lib/out/home', 'ln -s "$PWD/lock" lib/out/home', '(head -c 1048570 /dev/zero; pwd) >lib/out/large'])(
-  'the output of %s is reused only at its path',
-  async (command) => {
-    const { openTask, setUp, setUpQueue } = await project(command);
-    expect([await setUpQueue(), await setUp(await openTask('a')), await setUpQueue()]).toEqual([
-      'ran',
-      'ran',
-      'reused',
-    ]);
-  },
-);
+test.for([
+  { why: 'binary data', command: 'printf "%s\\0" "$PWD" >lib/out/home' },
+  { why: 'the start of another name', command: 'echo "$PWD.old" >lib/out/home' },
+  { why: 'a large file', command: '(printf %1048570s; pwd) >lib/out/large' },
+])('output with its path in $why is reused only at that path', async ({ command }) => {
+  const { openTask, setUp, setUpQueue } = await project(command);
+  expect([await setUpQueue(), await setUp(await openTask('a')), await setUpQueue()]).toEqual(['ran', 'ran', 'reused']);
+});
+
+test('text and links get the path of their checkout, also in a copy that another task has used', async () => {
+  const script = `printf '#!/bin/sh\\necho é %s/lock\\n' "$PWD" >lib/out/run; chmod +x lib/out/run`;
+  const { openTask, queue, setUp, setUpQueue } = await project(`${script}; ln -s "$PWD/lock" lib/out/home`);
+  const expectOwnPath = ({ path }: Worktree) =>
+    expect(bash(path, 'lib/out/run; readlink lib/out/home')).toBe(`é ${path}/lock\n${path}/lock`);
+  const [first, second] = [await openTask('a'), await openTask('ab')];
+  expect([await setUpQueue(), await setUp(first)]).toEqual(['ran', 'reused']);
+  expectOwnPath(first);
+  await setAsideOutput(first);
+  expect([await setUp(second), await setUpQueue()]).toEqual(['reused', 'reused']);
+  [second, queue].forEach(expectOwnPath);
+});
+
+test('when the running setup is stopped, one of those that wait takes over', async () => {
+  const { openTask, setUp, step } = await project('if mkdir ~/first; then echo started; sleep 60; fi');
+  const [first, ...others] = [await openTask('a'), await openTask('b'), await openTask('c')];
+  const [stop, started] = [new AbortController(), Promise.withResolvers<unknown>()];
+  const stopped = runSetup(first, { ...step, signal: stop.signal, onOutput: started.resolve });
+  await started.promise;
+  const waiting = Promise.all(others.map((task) => setUp(task)));
+  stop.abort();
+  await Promise.allSettled([stopped]);
+  expect((await waiting).sort()).toEqual(['ran', 'reused']);
+});
+
+test.for([
+  { why: 'only its inputs', more: 'true', second: 'reused' },
+  { why: 'a file that its inputs lack', more: 'cp source lib/out', second: 'ran' },
+])('after a setup that reads $why, the first exact one on a later commit is $second', async ({ more, second }) => {
+  const { commit, openTask, setUp, setUpQueue } = await project(more);
+  commit('echo old >source');
+  await setUpQueue();
+  commit('echo new >source');
+  const exact = async (id: string) => setUp(await openTask(id), { isExact: true });
+  expect([await exact('a'), await exact('b'), await setUpQueue()]).toEqual([second, 'reused', 'reused']);
+});
+
+describe('a script without inputs', () => {
+  const scripted = (inner = '') =>
+    runWithSetup({ 'setup.sh': '. ./inner; cp source built', inner, source: 'v1' }, { command: 'bash setup.sh' });
+
+  test('runs once for the tasks of each commit, and again where verify decides', async () => {
+    const { commit, openTask, setUp, setUpQueue } = await scripted();
+    const together = [await openTask('a'), await openTask('b')];
+    expect((await Promise.all(together.map((task) => setUp(task)))).sort()).toEqual(['ran', 'reused']);
+    expect(await setUpQueue()).toBe('ran');
+    commit('echo v2 >source');
+    const later = await openTask('c');
+    expect([await setUpQueue(), await setUp(later), read(later.path, 'built')]).toEqual(['ran', 'reused', 'v2\n']);
+  });
+
+  test('runs again if an included file has changed', async () => {
+    const { commit, openTask, repository, setUp } = await scripted();
+    commit('echo .env >.gitignore; echo .env >.worktreeinclude; echo a >.env');
+    await setUp(await openTask('a'));
+    write(repository.top, { '.env': 'b\n' });
+    expect(await setUp(await openTask('b'))).toBe('ran');
+  });
+
+  test.for(['echo $RAFT_SLOT >port', ': docker compose create', ': createdb shop'])(
+    'runs in every checkout if a file that it reads has %s',
+    async (inner) => {
+      const { openTask, setUp } = await scripted(inner);
+      expect([await setUp(await openTask('a')), await setUp(await openTask('b'))]).toEqual(['ran', 'ran']);
+    },
+  );
+});
+
+test('the store stays until the last run that uses it is cleaned up', async () => {
+  const { queue, repository, setUp, setUpQueue } = await project();
+  await setUpQueue();
+  const other = await openCheckout({ ...repository.place, run: 'other', head: repository.git('rev-parse', 'HEAD') });
+  expect(await setUp(other).finally(other.release)).toBe('reused');
+  await cleanWorktrees(repository.top, { run: 'other' });
+  expect(await setUpQueue()).toBe('reused');
+  await cleanWorktrees(repository.top, { run: queue.place.run });
+  expect(await setUpQueue()).toBe('ran');
+});
 
 test.for([
   { command: 'echo $RAFT_SLOT >port', reason: 'it uses RAFT_SLOT' },
@@ -158,7 +236,7 @@ test('output is not stored from a worktree that a hook or an earlier attempt has
 test('the store is private and bounded, and goes with the checkouts', async () => {
   const { openTask, queue, repository, setUp, setUpQueue } = await project();
   await setUpQueue();
-  const store = bash(queue.path, 'cd ../setup=*; mkdir 1 2 3 4 5 6 7 8 9; touch -t 200106150000 ?; pwd');
+  const store = bash(queue.path, 'cd ../../setup=*; mkdir 1 2 3 4 5 6 7 8 9; touch -t 200106150000 ?; pwd');
   const task = await openTask('a');
   await setUp(task, { command: INSTALL });
   expect([statSync(store).mode & 0o777, readdirSync(store).length, await setUpQueue()]).toEqual([0o700, 8, 'reused']);
