@@ -124,11 +124,11 @@ export class GitWorkspace implements MergeWorkspace {
     const taskIds = candidate.stacked.map(({ taskId }) => taskId);
     const requests = batch.requests.filter(({ taskId }) => taskIds.includes(taskId));
     const isBase = batch.requests.length === 0 && candidate.commit === parent && !isFresh;
-    const pass = isBase ? await takeOutcome(place, { commit: parent, task }) : undefined;
-    if (pass !== undefined) {
-      options.onOutput(`${parent.slice(0, 12)} has passed verify just before the run\n`);
-      await recordBaseVerdict(place, task);
-      return pass;
+    const tried = isBase ? await takeOutcome(place, { commit: parent, task }) : undefined;
+    if (tried !== undefined) {
+      options.onOutput(`${parent.slice(0, 12)} has ${tried.kind} verify in the trial of the base\n`);
+      await recordBaseVerdict(place, task, tried.kind === 'failed' ? tried.failure : undefined);
+      return tried;
     }
     const takesEarly = turn === 'queue' && requests.length > 0 && !isFresh && existsSync(earlyLockOf(place, task));
     if (takesEarly) (await lockOneOf([earlyLockOf(place, task)], { hasHeartbeat: true, signal }))();
