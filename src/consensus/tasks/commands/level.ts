@@ -58,6 +58,7 @@ const COMMAND_LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'record-target': 14,
   'record-digest': 14,
   'record-pulls': 14,
+  'settle-checks': 15,
 };
 
 /** Each level that added fields to earlier commands, and the test for them, in ascending order. */
@@ -327,7 +328,7 @@ function usesEvidence(command: TaskCommand): boolean {
 
 function usesLevel15(command: TaskCommand): boolean {
   if (listPartsIn(command).some((part) => 'neededBy' in part)) return true;
-  if (command.kind === 'start-run' && 'planning' in command.plan) return true;
+  if (command.kind === 'start-run' && ('planning' in command.plan || 'isOnTrial' in command.plan)) return true;
   if (tasksOf(command).some((spec) => 'sandboxPaths' in spec)) return true;
   if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;
   const { check }: Partial<AgentResult> = Object(command).result ?? {};
