@@ -4,11 +4,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { dueCheck, listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
+import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
 import { checkRounds } from '#consensus/tasks/goal/round.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
-import { pullRequestOf } from '#consensus/tasks/run/run.ts';
+import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
@@ -76,19 +77,32 @@ export async function planDueRemoval(
   return unmet.length > 0 ? removal : { ...removal, source: NOT_PLANNED_SOURCE };
 }
 
+/** The tasks of the next round for `goal`. An early tester gets the id that it will have in the round. */
+export async function planTesters(
+  { planCheck, store }: CheckAccess,
+  { settings, tasks: planned }: PlannedRun,
+  {
+    goal,
+    run,
+    tasks: all,
+  }: { readonly goal: RunGoal | undefined; readonly run: RunJson; readonly tasks: readonly TaskJson[] },
+): Promise<readonly TaskSpec[]> {
+  const tasks = all.filter(({ isEarly }) => !isEarly);
+  const check = await planCheck(unusedId('check', tasks), { planned: await planOf(store, planned), run, settings });
+  return planRound(check, goal, tasks);
+}
+
 /** Adds or repeats the check, if the log would otherwise refuse to close the run. */
-export async function startDueCheck(
-  { client, planCheck, store }: CheckAccess,
-  { goal, settings, tasks: planned }: PlannedRun,
-): Promise<void> {
-  if (goal?.tester === undefined) return;
+export async function startDueCheck(access: CheckAccess, planned: PlannedRun): Promise<void> {
+  if (planned.goal?.tester === undefined) return;
+  const { client, store } = access;
   const tasks = await store.tasks();
   const run = await store.run();
   const due = dueCheck(run, tasks);
   if (due === undefined) return;
   const addRound = async (): Promise<unknown> => {
-    const check = await planCheck(unusedId('check', tasks), { planned: await planOf(store, planned), run, settings });
-    const testers = planRound(check, run.plannedGoal && narrowGoal(run.plannedGoal, tasks), tasks);
+    const goal = run.plannedGoal && narrowGoal(run.plannedGoal, tasks);
+    const testers = await planTesters(access, planned, { goal, run, tasks });
     return client.execute({ kind: 'submit', key: `goal/${testers[0]?.id}`, tasks: testers }, LONG_TIMEOUT);
   };
   const sent = due.kind === 'repeat' ? client.execute({ kind: 'retry', taskId: due.taskId }, LONG_TIMEOUT) : addRound();

@@ -2,6 +2,7 @@ import { hasCode } from '#base/errors/errors.ts';
 import { type Clock, pause, wallTimeOf } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import { isPastCoder } from '#consensus/tasks/goal/early-start.ts';
 import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
 import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
 import { type BudgetedTask, type BudgetStage, canProgressAt, isActive } from '#consensus/tasks/run/completion.ts';
@@ -28,6 +29,8 @@ interface MonitorOptions {
    * settled.
    */
   beforeClose?(signal: AbortSignal): Promise<void>;
+  /** Called when the work of a task may have become ready for a tester. */
+  onPassedWork?(): void;
   /** Called when another host has resumed the run, possibly after the run has settled. */
   onReplaced?(): void;
 }
@@ -241,8 +244,11 @@ export class RunMonitor {
 
   #update(tasks: readonly TaskJson[]): void {
     this.#options.notifier?.onTasks(tasks);
-    for (const { code, dependsOn, id, phase, reason, role, source, state, takesOut } of tasks)
-      this.#tasks.set(id, { code, dependsOn, id, reason, source, state, ...present({ phase, role, takesOut }) });
+    for (const { code, dependsOn, id, isEarly, phase, reason, role, source, state, takesOut } of tasks) {
+      const marks = present({ isEarly, phase, role, takesOut });
+      this.#tasks.set(id, { code, dependsOn, id, reason, source, state, ...marks });
+    }
+    if (this.#phase === 'following' && tasks.some(isPastCoder)) this.#options.onPassedWork?.();
     if (!this.#isIdle()) return;
     this.#grace?.abort();
     if (this.#phase !== 'following' || this.#received !== undefined) return;
@@ -272,7 +278,6 @@ export class RunMonitor {
   }
 
   #isIdle(): boolean {
-    for (const { state } of this.#tasks.values()) if (isActive(state)) return false;
-    return true;
+    return !this.#tasks.values().some(({ isEarly, state }) => isActive(state) && !isEarly);
   }
 }

@@ -53,7 +53,7 @@ export const runGoal = record<goal.RunGoal>(
 
 export const taskRole = record<goal.TaskRole>(
   { name: oneOf(...ROLES) },
-  { ...choice, subject: text, area: text, round: positive },
+  { ...choice, subject: text, area: text, round: positive, isEarly: (value) => value === true },
 );
 
 const findings = list(

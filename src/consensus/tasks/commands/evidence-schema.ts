@@ -60,6 +60,7 @@ export const taskRole = agentChoice.extend({
   subject: name.exactOptional(),
   area: name.exactOptional(),
   round: z.int().positive().exactOptional(),
+  isEarly: z.literal(true).exactOptional(),
 });
 
 const criterion = z.strictObject({ id: name, text: z.string().min(1).max(MAX_STATEMENT_CHARS) });

@@ -329,7 +329,7 @@ function usesEvidence(command: TaskCommand): boolean {
 function usesLevel15(command: TaskCommand): boolean {
   if (listPartsIn(command).some((part) => 'neededBy' in part)) return true;
   if (command.kind === 'start-run' && ('planning' in command.plan || 'isOnTrial' in command.plan)) return true;
-  if (tasksOf(command).some((spec) => 'sandboxPaths' in spec)) return true;
+  if (tasksOf(command).some((spec) => 'sandboxPaths' in spec || spec.role?.isEarly)) return true;
   if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;
   const { check }: Partial<AgentResult> = Object(command).result ?? {};
   if (check?.terms !== undefined || check?.criteria.some((verdict) => 'triedIn' in verdict)) return true;

@@ -16,7 +16,7 @@ import type { RunGoal } from './goal.ts';
 import { proposalErrors, subjectOf } from './proposal.ts';
 import { dismiss, endReferral, referIfDue } from './referral.ts';
 import { startRepairIfDue } from './repair.ts';
-import { hasArea, isCheck, roundOf } from './round.ts';
+import { hasArea, isCheck, isEarlyAttempt, roundOf } from './round.ts';
 import { narrowGoal } from './scope.ts';
 import { countNotMet } from './status.ts';
 
@@ -24,7 +24,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
   const { state } = change;
   const held = findHeld(state, command);
   const goal = held.ok && held.record.spec.role !== undefined ? goalOf(change, held.record) : undefined;
-  if (!held.ok || goal === undefined) return tasks.complete(change, command);
+  if (!held.ok || goal === undefined || isEarlyAttempt(held.record)) return tasks.complete(change, command);
   // The next task could be the subject, which is not ready yet.
   const { claimNext: _next, ...report } = command;
   const { fence, result, taskId } = command;
@@ -52,7 +52,8 @@ export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fa
   const held = findHeld(change.state, command);
   const failed = tasks.fail(change, command);
   const record = change.state.tasks.get(command.taskId);
-  if (!held.ok || record === undefined || hasArea(record) || goalOf(change, record) === undefined) return failed;
+  if (!held.ok || record === undefined || goalOf(change, record) === undefined) return failed;
+  if (hasArea(record) || isEarlyAttempt(record)) return failed;
   if (record.spec.role?.name !== 'planner') referIfDue(change, record, command);
   // The user decides on the subject, and should not have to decide on its planner too.
   else if (record.phase.state !== 'queued') dismiss(change, record, `the planner failed: ${command.reason}`);

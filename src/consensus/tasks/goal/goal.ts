@@ -70,6 +70,8 @@ export interface TaskRole extends AgentChoice {
   readonly area?: string;
   /** The number of the tester's round in its run, from 1. */
   readonly round?: number;
+  /** Present while a tester precedes its round, on work that may not be merged yet. From log level 15. */
+  readonly isEarly?: true;
 }
 
 export const CRITERION_STATUSES = ['met', 'unmet', 'blocked'] as const;
@@ -221,6 +223,8 @@ export interface GoalMarks {
   readonly acceptedBy?: string;
   /** The items that this goal check found unmet or blocked, and the log index at which the run gave up on them. */
   readonly givenUp?: { readonly index: number; readonly items: readonly string[] };
+  /** What a tester has reported before its round, with the fence of that attempt. It is no verdict of the run. */
+  readonly earlyCheck?: GoalCheck & { readonly fence: number };
   /** It was completed when a part of its run landed, and so belongs to that part. */
   readonly isLanded?: true;
   /** Present if that part has landed as a pull request: the commit of its base in which the host has found it. */

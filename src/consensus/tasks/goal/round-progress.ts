@@ -16,6 +16,7 @@ import { finishTask } from '../task/lease.ts';
 import { cancel, freshBudget } from '../task/lifecycle.ts';
 import { isUndelivered } from '../task/note.ts';
 import { isSettled, type TaskRecord } from '../task/task.ts';
+import { advanceEarlyTesters } from './early-progress.ts';
 import { referIfDue } from './referral.ts';
 import { startRepairIfDue } from './repair.ts';
 import { type CheckRound, hasArea, roundOf } from './round.ts';
@@ -24,6 +25,7 @@ import { commitsOf, reportOf } from './verdict.ts';
 /** Runs after every command, because a tester can also stop through an expiry or a budget, and resume through a grant. */
 export function advanceRounds(change: Change, command: TaskCommand): void {
   const { events, state } = change;
+  advanceEarlyTesters(change);
   const moves = events
     .filter((event) => event.type === 'task')
     .filter(({ taskId }) => hasArea(state.tasks.get(taskId)));

@@ -1,19 +1,29 @@
 /** Groups the tasks of testers into rounds. A round is one check of the goal. */
-import type { TaskJson, TaskRecord } from '../task/task.ts';
+import { leaseOf, type TaskJson, type TaskRecord } from '../task/task.ts';
 
 /** The testers that check one result together, in order of submission. */
 export type CheckRound<Task = TaskRecord> = readonly [Task, ...Task[]];
 
 type AnyTask = TaskRecord | TaskJson;
 
-/** Whether the task is that of a tester. */
+/** Whether the task is that of a tester in a round. */
 export function isCheck(task: AnyTask): boolean {
-  return ('spec' in task ? task.spec.role?.name : task.role) === 'tester';
+  return ('spec' in task ? task.spec.role?.name : task.role) === 'tester' && !isEarly(task);
+}
+
+/** Whether the task is that of a tester that has started before its round, and has not joined it. */
+export function isEarly(task: AnyTask | undefined): boolean {
+  return (task !== undefined && 'spec' in task ? task.spec.role : task)?.isEarly === true;
+}
+
+/** Whether the present or latest attempt of a tester began before its round was submitted. */
+export function isEarlyAttempt(tester: TaskRecord): boolean {
+  return isEarly(tester) || ((leaseOf(tester) ?? tester.last)?.fence ?? Infinity) < tester.submittedIndex;
 }
 
 /** Whether the task is one of several testers of a round. */
 export function hasArea(task: TaskRecord | undefined): boolean {
-  return task?.spec.role?.area !== undefined;
+  return task?.spec.role?.area !== undefined && !isEarly(task);
 }
 
 const roundNumberOf = (task: AnyTask) => ('spec' in task ? task.spec.role?.round : task.round);

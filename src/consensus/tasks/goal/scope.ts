@@ -1,6 +1,6 @@
 /** The part of a goal that a check covers, and when the work on that part is over. */
 
-import { canProgress, isActive, isFinal } from '../run/completion.ts';
+import { canProgress, hasActiveTask, isFinal } from '../run/completion.ts';
 import { isInHistory } from '../task/division.ts';
 import { markReverted } from '../task/reverts.ts';
 import type { TaskJson } from '../task/task.ts';
@@ -21,7 +21,7 @@ export interface RestFacts {
  */
 export function isAtRest({ budget, goal }: RestFacts, tasks: readonly TaskJson[]): boolean {
   if (isFinal(tasks)) return true;
-  if (goal?.unfinished === undefined || tasks.some(({ state }) => isActive(state))) return false;
+  if (goal?.unfinished === undefined || hasActiveTask(tasks)) return false;
   const needed = tasks.filter(
     ({ role, source, takesOut }) => role === 'tester' || source === LANDING_SOURCE || takesOut,
   );

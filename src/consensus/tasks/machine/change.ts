@@ -38,7 +38,7 @@ export type TaskEvent<Id extends TaskId = TaskId> =
       readonly reason: string;
     }
   | { readonly type: 'note'; readonly taskId: Id; readonly agent: string; readonly text: string }
-  /** Its phase, the reason why it waits, or its request to be merged has changed, and its state has not. */
+  /** Its phase, the reason why it waits, its second pass or its request to be merged has changed, and its state has not. */
   | { readonly type: 'phase'; readonly taskId: Id; readonly phase: WorkPhase | null }
   /**
    * A merge queue has changed. `notice`: a message to show the user now. `baseFailure`: a new failure of its head.
@@ -160,6 +160,7 @@ export function putTask(change: Change, record: TaskRecord): void {
 function hasNewPhase(before: TaskRecord, after: TaskRecord): boolean {
   if (before.stage !== after.stage || before.merge?.status !== after.merge?.status) return true;
   if (before.merge?.index !== after.merge?.index) return true;
+  if (before.secondPass?.state === 'due' && after.secondPass?.state === 'done') return true;
   return (after.stage !== undefined || after.merge !== undefined) && before.reason !== after.reason;
 }
 
@@ -192,6 +193,7 @@ const HASHED_MARKS = [
   'abandoned',
   'acceptedBy',
   'declinedBy',
+  'earlyCheck',
   'failedOn',
   'referral',
   'replannedFor',
@@ -257,6 +259,14 @@ export function forgetOldest(change: Change): void {
     const oldest = index.forgettable.first();
     if (oldest === undefined || !forgetTask(change, oldest.id)) return;
   }
+}
+
+/** Lists a task after all others. The caller must then store it with the latest `order`. */
+export function moveTaskToEnd({ state: { index, tasks } }: Change, record: TaskRecord): void {
+  tasks.delete(record.id);
+  index.update(record, undefined);
+  tasks.set(record.id, record);
+  index.update(undefined, record);
 }
 
 /** False if there is no such task. */

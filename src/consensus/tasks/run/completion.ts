@@ -4,11 +4,21 @@ import { isRevert } from '../task/reverts.ts';
 import { submissionStatus } from '../task/submission-gate.ts';
 import { isMerging, isSettled, type TaskJson, type TaskState } from '../task/task.ts';
 
-type Progress = Pick<TaskJson, 'dependsOn' | 'id' | 'state'>;
+type Progress = Pick<TaskJson, 'dependsOn' | 'id' | 'isEarly' | 'state'>;
 
 /** Whether an agent holds a task in this state. */
 export function isActive(state: TaskState): boolean {
   return state === 'assigned' || state === 'running';
+}
+
+/** The tasks for which a run waits: all but its early testers. */
+function listAwaited<Task extends Pick<Progress, 'isEarly'>>(tasks: readonly Task[]): readonly Task[] {
+  return tasks.filter(({ isEarly }) => !isEarly);
+}
+
+/** Whether an agent holds a task for which the run waits. */
+export function hasActiveTask(tasks: readonly Pick<Progress, 'isEarly' | 'state'>[]): boolean {
+  return listAwaited(tasks).some(({ state }) => isActive(state));
 }
 
 /**
@@ -18,7 +28,9 @@ export function isActive(state: TaskState): boolean {
 export function canProgress(tasks: readonly (Progress & { readonly reason?: string })[]): boolean {
   if (tasks.some((task) => task.state === 'parked' && submissionStatus(task) === 'waiting')) return true;
   const incomplete = new Set(tasks.filter(({ state }) => state !== 'completed').map(({ id }) => id));
-  return tasks.some(({ dependsOn, state }) => !isSettled(state) && !dependsOn.some((id) => incomplete.has(id)));
+  return listAwaited(tasks).some(
+    ({ dependsOn, state }) => !isSettled(state) && !dependsOn.some((id) => incomplete.has(id)),
+  );
 }
 
 /** The fields of a task that decide whether it can progress within a budget. */
@@ -46,9 +58,9 @@ export function allCompleted(tasks: readonly Pick<Progress, 'state'>[]): boolean
 }
 
 /** Whether nothing is left to resume or review. Dropped tasks and their dependents do not count. */
-export function isFinal(tasks: readonly Pick<Progress, 'state'>[]): boolean {
+export function isFinal(tasks: readonly Pick<Progress, 'isEarly' | 'state'>[]): boolean {
   const hasDropped = tasks.some(({ state }) => state === 'cancelled');
-  return tasks.every(
+  return listAwaited(tasks).every(
     ({ state }) => state === 'completed' || (hasDropped && (state === 'cancelled' || state === 'blocked')),
   );
 }

@@ -21,7 +21,7 @@ import { isFinished, leaseOf, type TaskRecord } from '../task/task.ts';
 import { qualifiedId, renameTask } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
-import { canProgressAt, isActive, isFinal } from './completion.ts';
+import { canProgressAt, hasActiveTask, isFinal } from './completion.ts';
 import { budgetStageOf, goalOfRun, hasEnded, restFactsOf, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
 import type { LandedPart } from './run-result.ts';
@@ -101,7 +101,7 @@ export function closeRun(change: Change, command: CommandOf<'close-run'>): TaskR
   if ('ok' in run) return run;
   const tasks = tasksOfRun(change.state, run.id).map(toJson);
   const mayStart = canProgressAt(budgetStageOf(change.state, run), tasks);
-  if (mayStart || tasks.some(({ state }) => isActive(state))) {
+  if (mayStart || hasActiveTask(tasks)) {
     return refuse('WRONG_STATE', `run ${run.id} has tasks that can progress`);
   }
   const facts = { ...restFactsOf(change.state, run), goal: goalOfRun(change.state, run) };

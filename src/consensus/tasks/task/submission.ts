@@ -4,6 +4,8 @@ import { present } from '#base/values/present.ts';
 import type { CommandOf, TaskSpec } from '../commands/command.ts';
 import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
+import { joinRound } from '../goal/join-round.ts';
+import { isEarly } from '../goal/round.ts';
 import { extendChains } from '../machine/chain.ts';
 import { accept, type Change, forgetTask, refuse } from '../machine/change.ts';
 import type { MachineState } from '../machine/state.ts';
@@ -24,9 +26,11 @@ export function submit(change: Change, { key, tasks }: CommandOf<'submit'>): Tas
   }
   const fault = findRunFault(state, tasks) ?? findFault(state, tasks) ?? refuseMixed(state, tasks);
   if (fault !== undefined) return fault;
-  const replaced = new Set(tasks.flatMap(({ id }) => (forgetTask(change, id) ? [id] : [])));
+  const replaced = new Set(tasks.flatMap(({ id }) => (isAbandoned(state, id) && forgetTask(change, id) ? [id] : [])));
   for (const spec of tasks) {
-    queueTask(change, newRecord(change, spec), { notBefore: 0, reason: '' });
+    const early = state.tasks.get(spec.id);
+    if (early === undefined) queueTask(change, newRecord(change, spec), { notBefore: 0, reason: '' });
+    else joinRound(change, early, newRecord(change, spec));
     // Dependents earlier in the submission were added before this task's state was known.
     if (replaced.has(spec.id) || blocksDependents(state, spec.id)) updateDependents(change, spec.id);
   }
@@ -79,7 +83,8 @@ function findFault(state: MachineState, tasks: readonly TaskSpec<FullId>[]): Ref
   }
   const added = new Map<string, TaskSpec>();
   for (const spec of tasks) {
-    if (added.has(spec.id) || (state.tasks.has(spec.id) && !isAbandoned(state, spec.id))) {
+    const isJoining = isEarly(state.tasks.get(spec.id)) && spec.role?.name === 'tester' && !spec.role.isEarly;
+    if (added.has(spec.id) || (state.tasks.has(spec.id) && !isAbandoned(state, spec.id) && !isJoining)) {
       return refuse('DUPLICATE_TASK', `there is a task ${spec.id} already; choose another id`);
     }
     added.set(spec.id, spec);

@@ -39,6 +39,7 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
       role: spec.role?.name,
       area: spec.role?.area,
       round: spec.role?.round,
+      isEarly: spec.role?.isEarly,
       abandoned: abandonedOf(record),
       givenUp: record.givenUp,
       takesOut: spec.worktree?.takesOut,

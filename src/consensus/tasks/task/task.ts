@@ -189,6 +189,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly area?: string;
   /** The number of the goal check to which this tester belongs, from 1. */
   readonly round?: number;
+  /** Present for a tester that has started before the work of its run was merged, until its goal check begins. */
+  readonly isEarly?: true;
   /** Present if it belongs to a repair of defects that has failed. Its work is not in the result, but stays on `branch`. */
   readonly abandoned?: true;
   /** Present for a goal check: the items that the run has given up on after it, and the log index of that. */
