@@ -5,7 +5,8 @@ import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { TaskRole } from '#consensus/tasks/goal/goal.ts';
+import type { RunGoal, TaskRole } from '#consensus/tasks/goal/goal.ts';
+import { isEarlyAttempt } from '#consensus/tasks/goal/round.ts';
 import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
 import { isUndelivered } from '#consensus/tasks/task/note.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -18,13 +19,14 @@ import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { withHistoryListener } from '../../executors/history.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import { FAILED } from '../../executors/results/failures.ts';
-import { treeOf } from '../../git/place.ts';
+import { treeOf, type Worktree } from '../../git/place.ts';
 import type { SandboxPolicy } from '../../sandbox/policy.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';
 import { enterDirectory } from '../../worktree/files/directory.ts';
 import { testerEnvironment } from '../../worktree/isolation/environment.ts';
 import { offerOf } from '../goal/agent-offer.ts';
 import { WHOLE_SCOPE } from '../goal/carried-verdicts.ts';
+import { type ResultView, withEarlyReport } from '../goal/early-view.ts';
 import type { RoleQuestion } from '../goal/port.ts';
 import { replanQuestion } from '../goal/replanner.ts';
 import { RoleCheckout } from '../goal/role-checkout.ts';
@@ -42,6 +44,7 @@ import { AgentRounds } from './agent-rounds.ts';
 import type { AttemptContext } from './attempt-context.ts';
 import type { AttemptOptions } from './attempt-options.ts';
 import { type AttemptSandbox, openSandbox } from './attempt-sandbox.ts';
+import { openCandidate, prepareProofs } from './early-attempt.ts';
 import { whyNotConfined } from './strict-attempt.ts';
 import { recoveryOf } from './supervise.ts';
 import { openTesterProof, type TesterProof } from './tester-proof.ts';
@@ -75,12 +78,33 @@ class ConversationLost extends Error {}
  * @throws SwarmError BAD_INPUT if this machine cannot run the agent; STALE_FENCE; the reason of the lease's signal.
  */
 export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
-  const { execution, options, record, role, task } = attempt;
+  const { options, record, role, task } = attempt;
   const { machine } = options;
-  const { base, directory, run } = task.worktree;
-  const commit = machine.queues.get(run)?.head ?? base;
   const goal = machine.runs.get(record.runId ?? '')?.plan.goal;
   if (goal === undefined) return { kind: 'failed', next: 'final', reason: `a ${role.name} needs a run with a goal` };
+  const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
+  const readHead = (): ResultView => ({
+    commit: machine.queues.get(task.worktree.run)?.head ?? task.worktree.base,
+    record: machine.tasks.get(record.id) ?? record,
+    tasks,
+  });
+  const asked = { ...attempt, goal };
+  if (!isEarlyAttempt(record)) {
+    const head = { ...asked, ...readHead(), record: withEarlyReport(record, goal, tasks()) };
+    return examine(head, (checkout) => openTesterProof(checkout, head));
+  }
+  const candidate = await openCandidate(asked, readHead());
+  if (typeof candidate === 'string') return { kind: 'handed-back', reason: candidate };
+  return examine({ ...asked, ...candidate }, async (checkout) => prepareProofs(checkout, asked, readHead));
+}
+
+/** Asks the agent of the role about `commit`, in a checkout of its own. */
+async function examine(
+  attempt: RoleAttempt & ResultView & { readonly goal: RunGoal },
+  openProof: (checkout: Worktree) => Promise<TesterProof>,
+): Promise<AttemptOutcome> {
+  const { commit, execution, goal, options, record, role, task, tasks } = attempt;
+  const { directory } = task.worktree;
   const repository = await findRepository(options.workspace);
   const source = { coders: [options.definition], directory, repository };
   const agent = await chooseAgent(role, { ...options, ...source, model: execution.model });
@@ -93,8 +117,7 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
   let sandbox: AttemptSandbox | undefined;
   let call: ResumableCall | undefined;
   try {
-    const tasks = () => [...machine.tasks.values()].filter(({ runId }) => runId === record.runId);
-    const proof = await openTesterProof(checkout.worktree, { ...attempt, commit, goal, tasks });
+    const proof = await openProof(checkout.worktree);
     const facts = { checkout: path, commit, goal, record, tasks, unrunTests: proof.unrunTests };
     const terms = hashTerms(facts);
     const scope = role.name === 'tester' ? await readTesterScope(checkout.worktree, facts) : WHOLE_SCOPE;
@@ -108,7 +131,7 @@ export async function runRole(attempt: RoleAttempt): Promise<AttemptOutcome> {
     const commands = new CommandWatch(call.inherited?.commands);
     const conversation = { ...attempt, agent, call, checkout, commands, sandbox: sandbox?.policy };
     const question = await questionOf(conversation, setting);
-    const message = withRunAttachments(question.message, record, machine.runs);
+    const message = withRunAttachments(question.message, record, options.machine.runs);
     return await proof.beside(() => ask(conversation, { ...question, message }));
   } catch (error) {
     if (!(error instanceof ConversationLost)) throw error;
