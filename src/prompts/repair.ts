@@ -2,9 +2,17 @@
 
 import { asPath, shortened } from '#base/values/text.ts';
 import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { bySeverity, isOpenFinding, isTriedAgain, needsRepair } from '#consensus/tasks/findings/finding.ts';
+import {
+  bySeverity,
+  type Finding,
+  isOpenFinding,
+  isTriedAgain,
+  listFindingItems,
+  needsRepair,
+} from '#consensus/tasks/findings/finding.ts';
+import { shareOf } from '#consensus/tasks/goal/areas.ts';
 import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import { type GoalJson, isPassing, verdictWord } from '#consensus/tasks/goal/goal.ts';
+import { type GoalJson, isPassing, type RunGoal, verdictWord } from '#consensus/tasks/goal/goal.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
 import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
 import { canLeaveOutItem, purposeOf, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
@@ -72,7 +80,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
   const failed = verdicts.filter((one) => repairable.includes(one.id) && one.status !== 'unchecked' && !isPassing(one));
   const opening = {
     criteria:
-      'A tester has run the result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. The tester then checks all criteria again.',
+      'A tester has run the result, and found criteria unmet. Find the cause in the code, and add the fewest tasks that make them hold and that repair the findings in the block "defects", with tests. The tester then checks again what these tasks can affect.',
     defects:
       'A tester has run the result. It meets all criteria, but has defects. Find their causes in the code, and add the fewest tasks that repair them, with tests. Change nothing else. The run has one round for this, and cannot correct it: if a task fails, or the repair breaks something, the result may land without any of these tasks.',
     task: `Task ${name} could not be completed. Find out why: its prompt may rest on a wrong premise, lack groundwork or ask for too much. It gets one more try, and keeps its changes so far. Tasks that you add run first, unless they depend on it.`,
@@ -84,7 +92,7 @@ export function repairMessage({ agents, checkout, goal, record: planner, runtime
     ),
     ...block(
       'goal',
-      [goalForItems(goal, listQuotedItems(subject, { failed, items, tasks })) ?? ''],
+      [goalForItems(goal, listQuotedItems(subject, { failed, goal, items, tasks })) ?? ''],
       Number.POSITIVE_INFINITY,
     ),
     ...block('criteria', criteria),
@@ -122,25 +130,39 @@ function listQuotedItems(
   subject: TaskRecord,
   {
     failed,
+    goal,
     items,
     tasks,
   }: {
     readonly failed: GoalJson['criteria'];
+    readonly goal: RunGoal;
     readonly items: readonly ItemJson[];
     readonly tasks: readonly TaskRecord[];
   },
 ): readonly string[] | undefined {
   if (items.length === 0) return undefined;
-  if (!isCheck(subject)) {
-    const own = items.filter((item) => item.tasks.includes(bareId(subject.id))).map(({ id }) => id);
-    return listRelatedItems(items, { own, texts: [subject.spec.prompt ?? ''] });
-  }
+  const ids = items.map(({ id }) => id);
+  const itemsOf = (task: string): readonly string[] =>
+    items.flatMap((item) => (item.tasks.includes(task) ? item.id : []));
+  if (!isCheck(subject))
+    return listRelatedItems(items, { own: itemsOf(bareId(subject.id)), texts: [subject.spec.prompt ?? ''] });
+  // A defect that names no item concerns one of those on which the agent that has raised it was working.
+  const listConcerned = (defect: Finding): readonly string[] => {
+    const [named, { task }] = [listFindingItems(defect, ids), defect.raisedBy];
+    if (named.length > 0) return named;
+    const tester = tasks.find((one) => isCheck(one) && bareId(one.id) === task);
+    return tester ? shareOf(tester, roundOf(tester, tasks), goal).criteria.map(({ id }) => id) : itemsOf(task);
+  };
+  const covering = goal.criteria.flatMap(({ coveredBy = [], id, item }) =>
+    !item && failed.some((one) => one.id === id) ? coveredBy : [],
+  );
   const defects = collectFindings(tasks.map(toJson)).filter(needsRepair);
   const texts = [
     ...failed.map(({ evidence, text }) => `${text} ${evidence}`),
     ...defects.map(({ summary }) => summary),
   ];
-  return listRelatedItems(items, { own: failed.map(({ id }) => id), texts });
+  const own = [...failed.map(({ id }) => id), ...covering.flatMap(itemsOf), ...defects.flatMap(listConcerned)];
+  return listRelatedItems(items, { own, texts });
 }
 
 /** The note with the output of a hook, if a refused commit has ended the task. */
@@ -178,13 +200,19 @@ function findingBlocks(subject: TaskRecord, tasks: readonly TaskRecord[]): reado
         'earlier defects, which must not return': findings.filter((one) => isTriedAgain(one) && !needsRepair(one)),
       }
     : { concerns: findings.filter((one) => isOpenFinding(one) && related.includes(one.raisedBy.task)) };
-  return Object.entries(lists).flatMap(([label, list]) => (list.length === 0 ? [] : findingsBlock(label, list)));
+  const blocks = Object.entries(lists).flatMap(([label, list]) =>
+    list.length === 0 ? [] : findingsBlock(label, list),
+  );
+  return lists.defects?.length ? [...blocks, CONSEQUENCES] : blocks;
 }
 
 /** The prompt of the task that repairs damage for which the planner has written none. `ids` are those of the findings and their items. */
 export function damageRepairPrompt(ids: readonly string[]): string {
   return `A tester has reproduced a severe regression or a new risk to security, and the work does not land with it. Remove its cause, add a test, and keep what the goal asks for. Change nothing else. This task is for: ${ids.join(', ')}.`;
 }
+
+const CONSEQUENCES =
+  'A defect may be a consequence of exactly what the goal asks for, which no change of the code would remove. Plan no task for it, not even for a note or a test. List it in the further field "consequences" of your answer, as {"id": "...", "quote": "..."} with the exact words of the goal that cause it. It then goes into the notes for the release. That is not possible for one of high severity, or for a risk to security.';
 
 const TO_CODER =
   'Each coder gets these rules too, and can compare with the base. Unless you see which change has caused a regression, leave the remedy to its coder. Name in each prompt the ids of the defects that it repairs. Its coder then gets their reproductions, and no other finding.';

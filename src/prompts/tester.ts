@@ -57,9 +57,9 @@ interface TesterBrief extends RoleFacts, TesterShare {
   readonly isUnasked?: ((finding: Finding) => boolean) | undefined;
   readonly unrunTests?: readonly UnrunTest[] | undefined;
   /** The verdicts that are carried from the earlier check. `criteria` has only the others. */
-  readonly carried: readonly Criterion[];
+  readonly carried?: readonly Criterion[];
   /** The paths that have changed since that check, and that concern this tester. */
-  readonly changed: readonly string[];
+  readonly changed?: readonly string[];
 }
 
 /** A new test of an item that `verify` has skipped or not collected, or of which its output does not tell. */
@@ -153,7 +153,7 @@ function listQuotedItems({ criteria, findings, items, tasks }: TesterBrief): rea
 }
 
 /** What a tester is told if some of its verdicts are carried. */
-function changeParagraphs({ carried, changed }: TesterBrief): readonly string[] {
+function changeParagraphs({ carried = [], changed = [] }: TesterBrief): readonly string[] {
   if (carried.length === 0) return [];
   const duty =
     'The earlier verdicts on the other criteria still hold, so do not try those again. Judge only the criteria listed above, if there are any, answer the findings, and examine the changes to the files below. Whatever they have broken, also of another item, is a finding.';
@@ -209,7 +209,7 @@ function droppedWork(tasks: readonly TaskRecord[]): readonly string[] {
 }
 
 /** What a tester is told about the verdicts of the previous check; nothing for the first one. */
-function earlierCheckParagraphs({ carried, earlier }: TesterBrief): readonly string[] {
+function earlierCheckParagraphs({ carried = [], earlier }: TesterBrief): readonly string[] {
   const block = (intro: string, label: string, items: readonly string[]): readonly string[] =>
     items.length === 0 ? [] : [`${intro}\n${asBlock(label, items.join('\n\n'), { maxChars: MAX_VERDICTS_CHARS })}`];
   const open = earlier.flatMap(({ criteria }) =>
@@ -269,7 +269,7 @@ function blockOf(finding: Finding): keyof typeof FINDING_BLOCKS | undefined {
 const FIELDS = `Your answer has three fields. The user does not know the ids of findings, so keep them out of texts.
 - "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
 ${FINDINGS_FIELD}
-  - Regressions and defects are sent for repair if they are of high or medium severity, or concern security. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
+  - Regressions and defects are sent for repair if they are of high or medium severity. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
   - A reproduced regression of high severity, or a new risk to security that is not low, makes its items unmet whatever status you give, until an answer says that it is repaired. In its "items", name those whose changes cause it: without them, it can keep all work from landing. If the user has been told of that very fault and has accepted it, it is a behavior change, and its "quote" has their words.
   - A further kind is "unbuilt": the goal explicitly asks for a part that no criterion covers, and the result lacks it altogether. The plan may have missed some, so go through the goal item by item, unless another tester does. The summary names the part. It counts as an unmet criterion. What the user has taken out, or calls optional or future work, is no finding.
 ${ANSWERS_FIELD}`;

@@ -105,6 +105,10 @@ export const RULE_LEVELS = {
   separateUnconfinedChecks: 15,
   /** The refusal of an ended lease says why its task was returned, and that it can be claimed again. */
   suggestNewClaim: 15,
+  /** A `low` finding never counts for or against a repair, even as a risk to security or a request for changes. */
+  lowNeverCounts: 15,
+  /** The log keeps which defects the planner of a repair has found to be changes of behavior. */
+  plannerFindings: 15,
 } as const;
 
 /**

@@ -4,11 +4,11 @@ import { present } from '#base/values/present.ts';
 import { applies } from '../commands/level-rules.ts';
 import {
   bySeverity,
-  deservesRepair,
   type Finding,
   type FindingReport,
   type FindingSubject,
   isFaultOfWork,
+  isNotableFault,
   type Witness,
 } from './finding.ts';
 
@@ -73,7 +73,7 @@ export class FindingSet {
   #merge(original: Finding, duplicate: Finding): Finding {
     const both = merged(original, duplicate);
     const pair = bySeverity([original, duplicate]);
-    if (!applies('duplicatesKeepKind', this.#log) || !deservesRepair(both) || pair.some(deservesRepair)) return both;
+    if (!applies('duplicatesKeepKind', this.#log) || !isNotableFault(both) || pair.some(isNotableFault)) return both;
     return { ...both, kind: (pair[0] ?? original).kind };
   }
 }
@@ -95,7 +95,8 @@ function updated(known: Finding, report: FindingReport, witness: Witness): Findi
     ...known,
     ...present({ kind, severity, evidence, isChangeRequest, isFromRepair: isBack || isFromRepair }),
     ...((about ?? known.about) && { about: { ...(kind === undefined ? known.about : subject), ...about } }),
-    state: { is, ...witness },
+    // A planner runs no code, so it can change only the kind.
+    state: witness.role === 'planner' ? known.state : { is, ...witness },
   };
 }
 

@@ -9,7 +9,7 @@ export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-c
  * - `regression`: it worked in the run's base, and the work has broken it.
  * - `defect`: the requested work is wrong.
  * - `older-fault`: the base has it too, and the goal does not ask for that use.
- * - `behavior-change`: a change that the goal asks for, and that can affect existing users.
+ * - `behavior-change`: a change that the goal asks for or cannot avoid, and that can affect existing users.
  * - `unclassified`: no agent has given a kind.
  */
 export type FindingKind = (typeof FINDING_KINDS)[number];
@@ -32,7 +32,7 @@ export const FINDING_STATES = [
 export interface Witness {
   /** The bare id of the agent's task. */
   readonly task: string;
-  readonly role: 'coder' | 'second-pass' | 'reviewer' | 'tester';
+  readonly role: 'coder' | 'second-pass' | 'reviewer' | 'tester' | 'planner';
   /** Absent if the task had no commit. */
   readonly commit?: string;
 }
@@ -56,7 +56,7 @@ export interface FindingState extends Witness {
 export interface FindingSubject {
   /** The ids of its items. Absent outside a backlog. */
   readonly items?: readonly string[];
-  /** Present if it is a risk to security, which includes input that makes the code slow. It is never minor. */
+  /** Present if it is a risk to security, which includes input that makes the code slow. Reports always list it. */
   readonly isSecurity?: true;
   /** Present for a defect that is a rarer form of the requested use. It leaves its items done, but not fully. */
   readonly isGap?: true;
@@ -74,7 +74,7 @@ export interface Finding {
   readonly summary: string;
   /** The latest command that has reproduced it, with what was seen and expected. */
   readonly evidence?: string;
-  /** Present if a reviewer or tester has required its repair, whatever its severity. */
+  /** Present if a reviewer, or in an old log a tester, has required its repair. */
   readonly isChangeRequest?: true;
   /** Present if a repair that a goal check asked for has caused it, or has brought it back. */
   readonly isFromRepair?: true;
@@ -154,19 +154,24 @@ export function isOpenFinding({ state }: Finding): boolean {
   return state.is === 'suspected' || state.is === 'reproduced';
 }
 
-/** Whether the finding is only reported, whatever its kind: it is a remote corner and no risk, and no one has required its repair. */
+/** Whether the finding is a remote corner and no risk, and no one has required its repair. */
 export function isNegligible({ about, isChangeRequest, severity }: Finding): boolean {
   return severity === 'low' && isChangeRequest !== true && about?.isSecurity !== true;
 }
 
-/** Whether the finding is worth a round of repairs when it occurs. */
-export function deservesRepair(finding: Finding): boolean {
+/** Whether the finding is a regression or a defect, and not negligible. Below log level 15, these are repaired. */
+export function isNotableFault(finding: Finding): boolean {
   return (finding.kind === 'regression' || finding.kind === 'defect') && !isNegligible(finding);
 }
 
-/** Whether the finding deserves a repair, or is a regression of any severity. Below log level 12, both are repaired. */
+/** Whether the finding is a notable fault, or a regression of any severity. Below log level 12, both are repaired. */
 export function isFaultOfWork(finding: Finding): boolean {
-  return finding.kind === 'regression' || deservesRepair(finding);
+  return finding.kind === 'regression' || isNotableFault(finding);
+}
+
+/** Whether the finding is worth a round of repairs when it occurs. A `low` one is only reported, whatever else is said of it. */
+function deservesRepair(finding: Finding): boolean {
+  return isNotableFault(finding) && finding.severity !== 'low';
 }
 
 /** Whether a goal check sends the finding to the planner. */
@@ -181,7 +186,7 @@ export function needsRepair(finding: Finding): boolean {
 export function isDamage(finding: Finding): boolean {
   const { about, kind, severity } = finding;
   if (!needsRepair(finding)) return false;
-  const isNewRisk = about?.isSecurity === true && !isGap(finding) && severity !== 'low';
+  const isNewRisk = about?.isSecurity === true && !isGap(finding);
   return isNewRisk || (kind === 'regression' && severity === 'high');
 }
 

@@ -77,8 +77,10 @@ export function withResultFindings(
   { commit, result }: { readonly commit: string | undefined; readonly result?: AgentResult | undefined },
 ): TaskRecord {
   const { check, concerns = [], findings } = result ?? {};
-  return record.spec.role?.name === 'tester' && findings !== undefined
-    ? withFindings(change, record, { role: 'tester', commit: check?.commit, reports: findings })
+  const role = record.spec.role?.name;
+  return findings !== undefined &&
+    (role === 'tester' || (role === 'planner' && applies('plannerFindings', change.state)))
+    ? withFindings(change, record, { role, commit: check?.commit, reports: findings })
     : withFindings(change, record, {
         role: 'coder',
         commit,

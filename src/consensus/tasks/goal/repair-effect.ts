@@ -1,7 +1,7 @@
 /** Compares the findings before a repair with those after its check. */
 import { applies } from '../commands/level-rules.ts';
 import { collectFindings } from '../findings/collect.ts';
-import { bySeverity, type Finding, isFaultOfWork, isNegligible, needsRepair } from '../findings/finding.ts';
+import { bySeverity, type Finding, isFaultOfWork, isNegligible, isNotableFault } from '../findings/finding.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
 
@@ -26,20 +26,22 @@ export function measureRepair(
   const cured = movedTo('repaired').map((one) => before.get(one.id) ?? one);
   if (!applies('damageBySeverity', { level }))
     return { cured, damage: movedTo('reproduced').filter((one) => one.isFromRepair && isFaultOfWork(one)) };
+  const counts = (one: Finding): boolean =>
+    applies('lowNeverCounts', { level }) ? one.severity !== 'low' : !isNegligible(one);
   const reports = tasks.filter(isOfRepair).flatMap(({ findingReports = [] }) => findingReports);
   const marked = new Set(reports.flatMap(({ id, isFromRepair }) => (isFromRepair ? id : [])));
   const damage = after.filter((one) => {
     const was = before.get(one.id);
     // The mark of an earlier repair says nothing about this one.
     const hasOldMark = was?.isFromRepair && was.state.is === 'reproduced';
-    return (hasOldMark ? marked.has(one.id) : one.isFromRepair) && weigh(one) > weigh(was);
+    return (hasOldMark ? marked.has(one.id) : one.isFromRepair) && weigh(one, counts) > weigh(was, counts);
   });
-  return { cured: cured.filter((one) => !isNegligible(one)), damage: bySeverity(damage) };
+  return { cured: cured.filter(counts), damage: bySeverity(damage) };
 }
 
 /** How much a finding calls for a repair: 0 if not at all, 2 if it is `high`, and otherwise 1. */
-function weigh(finding: Finding | undefined): number {
-  if (finding === undefined || !needsRepair(finding)) return 0;
+function weigh(finding: Finding | undefined, counts: (finding: Finding) => boolean): number {
+  if (finding?.state.is !== 'reproduced' || !isNotableFault(finding) || !counts(finding)) return 0;
   return finding.severity === 'high' ? 2 : 1;
 }
 

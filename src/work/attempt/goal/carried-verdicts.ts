@@ -81,7 +81,8 @@ export function decideScope(facts: ScopeFacts): TesterScope {
   const isTouched = (id: string | undefined): boolean =>
     files.get(id ?? '')?.some((path) => difference.paths.includes(path)) === true;
   const holds = (verdict: CriterionVerdict): boolean => {
-    if (!isPassing(verdict) && (!keepsFailures || verdict.damage !== undefined)) return false;
+    if (!isPassing(verdict) && (!keepsFailures || verdict.status === 'blocked' || verdict.damage !== undefined))
+      return false;
     const item = share.items.find(({ id }) => id === verdict.id);
     if (item === undefined) return difference.paths.length === 0;
     if (doubted.has(item.id) || isTouched(item.id) || isTouched(verdict.outcome?.of)) return false;

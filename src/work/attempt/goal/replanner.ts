@@ -3,7 +3,7 @@
 import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '#base/limits/tasks.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
 import { isObject } from '#consensus/tasks/commands/shape.ts';
-import { readFindingIds } from '#consensus/tasks/findings/finding.ts';
+import { type FindingReport, readFindingIds } from '#consensus/tasks/findings/finding.ts';
 import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
 import { listWords } from '#consensus/tasks/goal/item.ts';
 import { proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
@@ -18,13 +18,15 @@ import type { ExecutionResult } from '../../executors/port.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
 import type { CompletedAttempt } from '../outcome.ts';
 import { type AgentOffer, assignmentErrors } from './agent-offer.ts';
+import { CONSEQUENCES_SCHEMA, readConsequences } from './consequences.ts';
 import { type AnsweredTask, findAnswer, readAnswer, tasksSchema } from './planner-answer.ts';
 import type { RoleQuestion, RoleSetting } from './port.ts';
 
 const SUMMARY = 'For the user, in a few sentences: the cause, and your remedy or what they must decide.';
 
 export function replanQuestion(setting: RoleSetting, offer: AgentOffer, runtimes: RuntimeVersions = {}): RoleQuestion {
-  const properties = { summary: { type: 'string', description: SUMMARY }, tasks: tasksSchema(offer.names) };
+  const summary = { type: 'string', description: SUMMARY };
+  const properties = { summary, tasks: tasksSchema(offer.names), consequences: CONSEQUENCES_SCHEMA };
   return {
     rules: REPAIR_RULES,
     schema: objectSchema(properties, ['tasks']),
@@ -43,21 +45,23 @@ function read(answer: ExecutionResult, setting: RoleSetting, offer: AgentOffer):
   const found = answer.structured === undefined ? findAnswer(answer.output, 'tasks') : { value: answer.structured };
   if ('error' in found) return { errors: [found.error] };
   // A program that also writes whole plans may repeat their other keys, which have no effect.
-  const { summary: said, tasks: items } = isObject(found.value) ? found.value : {};
+  const { consequences, summary: said, tasks: items } = isObject(found.value) ? found.value : {};
   const isEmpty = Array.isArray(items) && items.length === 0;
   const parsed = isEmpty ? { tasks: [] } : readAnswer({ output: '', structured: { tasks: items } });
   if ('errors' in parsed) return parsed;
   const proposed = parsed.tasks.map(toProposed);
   const known = tasks();
   const currentAgent = (id: string) => known.find((task) => bareId(task.id) === id)?.spec.agentName;
+  const noted = readConsequences(consequences, setting);
   const errors = [
+    ...noted.errors,
     ...proposalErrors(proposed, { planner, tasks: known }),
     ...proposed.flatMap(limitErrors),
     ...assignmentErrors(parsed.tasks, offer, currentAgent),
   ];
   if (errors.length > 0) return { errors };
   const summary = typeof said === 'string' ? shortened(said.trim(), MAX_NOTE_CHARS) : '';
-  return toOutcome(summary, [...proposed, ...listOmittedRepairs(proposed, setting)]);
+  return toOutcome(summary, [...proposed, ...listOmittedRepairs(proposed, setting)], noted.reports);
 }
 
 /**
@@ -81,12 +85,20 @@ function listOmittedRepairs(proposed: readonly ProposedTask[], setting: RoleSett
   return [{ id: unusedId('repair-damage', [...tasks, ...proposed]), ...work, dependsOn: [] }];
 }
 
-function toOutcome(summary: string, proposed: readonly ProposedTask[]): CompletedAttempt {
+function toOutcome(
+  summary: string,
+  proposed: readonly ProposedTask[],
+  findings: readonly FindingReport[] = [],
+): CompletedAttempt {
   const lines = proposed.map(
     ({ agentName, id, title }) => `- ${id}: ${title}${agentName ? ` (agent ${agentName})` : ''}`,
   );
   const output = [summary, '', ...lines].join('\n').trim();
-  return { kind: 'completed', output, result: { status: 'done', summary, proposed } };
+  return {
+    kind: 'completed',
+    output,
+    result: { status: 'done', summary, proposed, ...(findings.length > 0 && { findings }) },
+  };
 }
 
 /** Converts an answered task into a proposal for the log. `files` is only a hint, so invalid entries are left out. */

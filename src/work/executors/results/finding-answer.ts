@@ -13,8 +13,8 @@ import {
   SEVERITIES,
 } from '#consensus/tasks/findings/finding.ts';
 
-/** The kinds that an agent can give. A gap is stored as a defect. */
-export const ANSWER_KINDS = [...z.enum(FINDING_KINDS).exclude(['unclassified']).options, 'gap'] as const;
+/** The kinds that an agent can give. A gap is stored as a defect; for a consequence, see `readConsequence`. */
+export const ANSWER_KINDS = [...z.enum(FINDING_KINDS).exclude(['unclassified']).options, 'gap', 'consequence'] as const;
 
 const text = z.string().trim();
 const kind = z.enum(ANSWER_KINDS);
@@ -41,7 +41,7 @@ type FindingAnswer = z.output<typeof findingAnswerSchema> & { readonly fromRepai
 
 /** A report as an agent has written it, before its texts are limited. */
 export type DraftReport = Pick<FindingReport, 'is'> &
-  z.output<typeof subject> & { readonly kind?: Finding['kind'] | 'gap' | undefined } & {
+  z.output<typeof subject> & { readonly kind?: Finding['kind'] | 'gap' | 'consequence' | undefined } & {
     readonly [Key in Exclude<keyof FindingReport, 'about' | 'kind'>]?: FindingReport[Key] | undefined;
   };
 
@@ -55,7 +55,7 @@ export function withoutNulls(value: unknown): unknown {
 export function reportNewFindings(drafts: readonly DraftReport[]): readonly FindingReport[] {
   const reports = bySeverity(drafts.filter(({ evidence, summary }) => summary || evidence)).map((draft) => {
     const { evidence, is, summary } = draft;
-    const isFault = ['defect', 'gap', 'regression'].includes(draft.kind ?? '');
+    const isFault = ['consequence', 'defect', 'gap', 'regression'].includes(draft.kind ?? '');
     const isShown = is !== 'reproduced' || !isFault || (summary && evidence);
     return toReport({
       ...draft,
@@ -85,20 +85,31 @@ export function reportAnswers(answers: readonly FindingAnswer[], given: readonly
       .map(({ evidence, fromRepair, id, of, ...corrections }) => {
         if (is === 'duplicate') return toReport({ id, is, of });
         // The command that has shown a finding stays, so that a later tester can try it again.
-        const isNew = is === 'reproduced' || given.find((one) => one.id === id)?.evidence === undefined;
+        const known = given.find((one) => one.id === id);
+        const isNew = is === 'reproduced' || known?.evidence === undefined;
         const isFromRepair = (is === 'reproduced' && fromRepair) || undefined;
-        return toReport({ ...corrections, id, is, isFromRepair, evidence: isNew ? evidence : undefined });
+        return toReport({ ...corrections, id, is, isFromRepair, evidence: isNew ? evidence : undefined }, known);
       }),
   );
 }
 
+/**
+ * The kind of what the goal itself causes: a change of behavior, which goes into the notes for the release. If it would be
+ * damage, it is a regression, because the user has not asked for it in so many words.
+ */
+function readConsequence({ security, severity: given }: DraftReport, known: Finding | undefined): Finding['kind'] {
+  const rated = given ?? known?.severity;
+  const isRisk = (security || known?.about?.isSecurity) && rated !== 'low';
+  return rated === 'high' || isRisk ? 'regression' : 'behavior-change';
+}
+
 /** A draft as the log takes it: without empty or foreign fields, and with limited texts. */
-function toReport(draft: DraftReport): FindingReport {
+function toReport(draft: DraftReport, known?: Finding): FindingReport {
   const { duplicates, evidence, id, is, isChangeRequest, isFromRepair, of, summary } = draft;
   const rating =
     draft.kind === 'gap'
       ? ({ kind: 'defect', severity: draft.severity ?? 'low' } as const)
-      : { kind: draft.kind, severity: draft.severity };
+      : { kind: draft.kind === 'consequence' ? readConsequence(draft, known) : draft.kind, severity: draft.severity };
   return {
     is,
     ...present({ id, of, ...rating, isChangeRequest, isFromRepair, about: toSubject(draft) }),

@@ -101,7 +101,11 @@ test.each([
   { kind: 'defect', severity: 'high', evidence: '' },
   { kind: 'defect', severity: 'low' },
   { kind: 'older-fault', severity: 'high' },
-  { kind: 'regression', severity: 'low', security: true, planner: 'queued' },
+  { kind: 'regression', severity: 'low', security: true },
+  { kind: 'defect', severity: 'low', security: true },
+  { kind: 'consequence', severity: 'medium', quote: QUOTE },
+  { kind: 'consequence', severity: 'low', security: true, quote: QUOTE },
+  { kind: 'consequence', severity: 'medium', planner: 'queued' },
   { kind: 'older-fault', severity: 'low', security: true },
   { kind: 'gap', severity: 'low' },
   { kind: 'behavior-change', severity: 'high', quote: QUOTE },
@@ -110,6 +114,27 @@ test.each([
   const log = new CheckedLog();
   log.answer({ findings: [found('It', finding)] });
   expect([log.states.replan, log.findings.length]).toEqual([planner, 1]);
+});
+
+test.each([
+  {
+    why: 'a new one of high severity',
+    findings: [found('It', { kind: 'consequence', severity: 'high', quote: QUOTE })],
+  },
+  { why: 'a new risk', findings: [found('It', { kind: 'consequence', security: true, quote: QUOTE })] },
+  { why: 'a known risk', answers: [{ id: 'a#1', state: 'reproduced', kind: 'consequence', quote: QUOTE }] },
+])('a consequence of the goal is still damage if it is $why', ({ why: _why, ...answer }) => {
+  const log = new CheckedLog({ concerns: ['[regression, medium, security] Open.'] });
+  log.answer(answer);
+  expect(log.goal.criteria.at(-1)).toMatchObject({ id: 'no damage', status: 'unmet' });
+});
+
+test("a reviewer's comment that a tester confirms as low is reported, and starts no repair", () => {
+  const log = new CheckedLog();
+  const comment = { id: 'a#1', role: 'reviewer', index: 1, is: 'suspected', summary: 'Odd.', kind: 'defect' };
+  log.machine.tasks.set('r/a', { ...log.task('r/a'), findingReports: [{ ...comment, isChangeRequest: true }] });
+  log.answer({ answers: [{ id: 'a#1', state: 'reproduced', severity: 'low' }] });
+  expect([log.states.replan, log.findingStates]).toEqual([undefined, { 'a#1': 'reproduced' }]);
 });
 
 test('no duplicates, and no answers of another tester of the same commit, hide a reproduced defect', async () => {

@@ -11,6 +11,8 @@ const planners = (log) => Object.keys(log.states).filter((id) => id.startsWith('
 
 test.each([
   { why: 'causes a low regression', findings: [damage('low')], lands: 'repair' },
+  { why: 'causes a low risk', findings: [damage('low', { security: true })], lands: 'repair' },
+  { why: 'causes a low risk at level 14', level: 14, findings: [damage('low', { security: true })], lands: 'earlier' },
   { why: 'causes a medium one', findings: [damage('medium')], lands: 'earlier' },
   { why: 'cures a high finding, and causes a medium one', was: 'high', findings: [damage('medium')], lands: 'repair' },
   { why: 'cures a high finding, and causes another', was: 'high', findings: [damage('high')], lands: 'earlier' },
@@ -40,7 +42,7 @@ test.each([
     lands: 'repair',
   },
 ])('if the only repair $why, the $lands commit lands', ({ answers = [CURED], lands, was = 'medium', ...rest }) => {
-  const log = new CheckedLog();
+  const log = new CheckedLog({ level: rest.level });
   const earlier = log.view.head;
   log.answer({ findings: [found('First', { severity: was }), OLD] });
   const repair = log.repair().view.head;

@@ -34,6 +34,45 @@ test('the planner gets the base, and no finding that it is not to repair', () =>
   expect(message.match(/try Wrong|Corner|Slow/g)).toEqual(['try Wrong']);
 });
 
+test.each([
+  { why: 'the items of a defect', more: { items: ['item-2'] }, quoted: ['body-2'] },
+  { why: "the tester's items if a defect names none", more: {}, quoted: ['body-1', 'body-2'] },
+])('the planner gets the text of $why', ({ more, quoted }) => {
+  const criteria = [1, 2].map((number) => ({ id: `item-${number}`, text: 'Title', coveredBy: ['a'], item: {} }));
+  const text = [1, 2].map((number) => `## item-${number}: acme/app#${number}\n\n> body-${number}`).join('\n\n');
+  const log = new CheckedLog();
+  log.resume({ criteria, text });
+  const verdicts = criteria.map(({ id }) => ({ id, status: 'met', evidence: 'ran' }));
+  const { message } = questionAfter(() => log.answer({ criteria: verdicts, findings: [found('Wrong', more)] }), log);
+  expect(message.match(/(?<=^> )body-\d/gm)).toEqual(quoted);
+});
+
+/** The answer of a planner that takes the finding of the only check for a consequence of the goal. */
+function noteConsequence({ finding = {}, id = 'check#1', level = undefined, quote = 'c1 holds' }) {
+  const log = new CheckedLog({ level });
+  const { answer } = questionAfter(() => log.answer({ findings: [found('It is slower', finding)] }), log);
+  return { log, outcome: answer(JSON.stringify({ tasks: [], consequences: [{ id, quote }] })) };
+}
+
+test.each([
+  { level: 15, kind: 'behavior-change' },
+  { level: 14, kind: 'defect' },
+])('at level $level, a consequence of the goal lands without a repair, as a $kind', ({ kind, level }) => {
+  const { log, outcome } = noteConsequence({ level });
+  log.ok({ kind: 'complete', ...log.held('replan'), result: outcome.result });
+  expect(log.findings).toMatchObject([{ kind, state: { is: 'reproduced', role: 'tester' } }]);
+  expect([log.goal.status, log.close(), log.land()]).toEqual(['met', 'landing', 'ok']);
+});
+
+test.each([
+  { why: 'a severe regression', finding: { kind: 'regression', severity: 'high' }, error: 'too severe' },
+  { why: 'a risk to security', finding: { security: true }, error: 'too severe' },
+  { why: 'a defect without words of the goal', quote: 'make it slow', error: 'exact words' },
+  { why: 'an unknown finding', id: 'check#2', error: 'is not in the block' },
+])('$why is no consequence of the goal', ({ error, why: _why, ...given }) => {
+  expect(noteConsequence(given).outcome).toMatchObject({ errors: [expect.stringContaining(error)] });
+});
+
 test('the planner gets the output of a failed hook', () => {
   const { message } = questionAfter((log) => {
     log.add('a');
