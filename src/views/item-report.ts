@@ -105,9 +105,16 @@ export function listItemRows(items: readonly ItemJson[], context: RowContext): r
   });
 }
 
+/** What a tester has run and seen. For a carried verdict, it names the commit on which that was. */
+export function describeEvidence({ evidence = '', triedIn }: Pick<ItemJson, 'evidence' | 'triedIn'>): string {
+  return triedIn === undefined ? evidence : `${evidence} (tried in ${triedIn.slice(0, 12)})`;
+}
+
 function toRow(item: ItemJson, context: RowContext): ReportRow {
   const { commits, evidence, id, reason, run = context.runId, state, title } = item;
-  const details = new Set(state === 'open' ? [reason] : [reason, evidence, item.tests && proofText(item.tests)]);
+  const details = new Set(
+    state === 'open' ? [reason] : [reason, describeEvidence(item), item.tests && proofText(item.tests)],
+  );
   const needsUser = takesFollowUp(item) || context.waits?.get(item) !== undefined;
   return {
     label: id,

@@ -22,7 +22,7 @@ import {
 import { describeReading } from './fixed-issues.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
-import { formatCommits, listItemRows, listSharedCommitRows } from './item-report.ts';
+import { describeEvidence, formatCommits, listItemRows, listSharedCommitRows } from './item-report.ts';
 import { listUnprovenLines } from './proof-text.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import { markOf, type ReportedTask, type ReportRow } from './report-row.ts';
@@ -236,7 +236,13 @@ function findingRow(finding: Finding): ReportRow {
 }
 
 function criterionRow({ id, outcome, ...verdict }: GoalJson['criteria'][number]): ReportRow {
-  return { label: id, ...verdict, ...(outcome?.is === 'open' && { outcome: { state: 'open', text: 'open' } }) };
+  const evidence = describeEvidence(verdict);
+  return {
+    label: id,
+    ...verdict,
+    evidence,
+    ...(outcome?.is === 'open' && { outcome: { state: 'open', text: 'open' } }),
+  };
 }
 
 function listGaps(

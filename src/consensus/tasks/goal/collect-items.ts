@@ -21,7 +21,7 @@ export interface ItemVerdicts {
   readonly startedAt: number;
 }
 
-type Outcome = Pick<ItemJson, 'damage' | 'evidence' | 'of' | 'reason' | 'state'>;
+type Outcome = Pick<ItemJson, 'damage' | 'evidence' | 'of' | 'reason' | 'state' | 'triedIn'>;
 
 interface RunFacts {
   readonly goal: RunGoal;
@@ -189,8 +189,9 @@ function claimedOutcome(
   return isUnchanged ? { state: 'no-change', ...present({ reason: tasks[0]?.result?.summary }) } : { state: 'done' };
 }
 
-function judgedOutcome({ damage, evidence, outcome, status }: CriterionVerdict): Outcome {
-  return { ...toOutcome(outcome ?? { is: status === 'met' ? 'done' : 'partial' }), evidence, ...present({ damage }) };
+function judgedOutcome({ damage, evidence, outcome, status, triedIn }: CriterionVerdict): Outcome {
+  const judged = toOutcome(outcome ?? { is: status === 'met' ? 'done' : 'partial' });
+  return { ...judged, evidence, ...present({ damage, triedIn }) };
 }
 
 function toOutcome({ is, of, reason }: ItemOutcome): Outcome {

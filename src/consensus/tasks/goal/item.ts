@@ -76,6 +76,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly state: Exclude<ItemOutcome['is'], 'partial'> | 'pending' | 'reverted' | 'unmet';
   /** What the tester ran and saw. Absent if no tester has judged the item, so that its state is only a claim. */
   readonly evidence?: string;
+  /** Present if that verdict was carried from an earlier result: the commit on which it was reached. */
+  readonly triedIn?: string;
   /** Present if it is unmet because of known damage: the summaries of those findings. */
   readonly damage?: readonly string[];
   /** Present if it is done, and its tests were tried on the base during a check. */

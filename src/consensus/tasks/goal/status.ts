@@ -1,6 +1,9 @@
 /** How far the goal of a run was shown to work. Derived from the run's tasks. */
 
+import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
+import { shortened } from '#base/values/text.ts';
+import { collectFindings } from '../findings/collect.ts';
 import { markReverted } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
@@ -63,7 +66,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     criteria,
     ...present({ items, isUndone, unfinished: goal.unfinished, uncheckedCi: goal.uncheckedCi }),
     assumptions: goal.assumptions,
-    check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check) } : null,
+    check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check, tasks) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: acceptedBy ?? null,
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
@@ -129,8 +132,17 @@ function exemptVerdict(
   return { ...(kept ?? { id, text, status: 'unchecked', evidence: '' }), isExempt: true };
 }
 
-function describeCheck({ commit, defects, tree }: GoalCheck): Pick<GoalCheck, 'commit' | 'defects' | 'tree'> {
-  return { commit, tree, ...present({ defects: defects?.map(({ evidence, summary }) => ({ summary, evidence })) }) };
+/** The check without the defects that a planner has since found to be changes of behavior. */
+function describeCheck(
+  { commit, defects: reported = [], tree }: GoalCheck,
+  tasks: readonly TaskRecord[],
+): Pick<GoalCheck, 'commit' | 'defects' | 'tree'> {
+  const hasNotes = tasks.some(({ findingReports, spec }) => spec.role?.name === 'planner' && findingReports);
+  const notes = (hasNotes ? collectFindings(tasks.map(toJson)) : []).filter(({ kind }) => kind === 'behavior-change');
+  const defects = reported
+    .filter(({ summary }) => !notes.some((note) => shortened(note.summary, MAX_LINE_CHARS) === summary))
+    .map(({ evidence, summary }) => ({ summary, evidence }));
+  return { commit, tree, ...(defects.length > 0 && { defects }) };
 }
 
 function statusOf(criteria: GoalJson['criteria'], { isJudged }: { readonly isJudged: boolean }): GoalJson['status'] {

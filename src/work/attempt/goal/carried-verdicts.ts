@@ -125,21 +125,24 @@ function isRework(task: TaskJson, since: number): boolean {
   return task.submittedIndex > since || isItemAnswer(task);
 }
 
-function isAsClaimed(verdict: CriterionVerdict, { commits, state }: ItemJson): boolean {
-  return verdictWord(verdict) === (state === 'done' && commits !== undefined ? 'met' : state);
+function isAsClaimed(verdict: CriterionVerdict, { commits, needs, state }: ItemJson): boolean {
+  return verdictWord(verdict) === (state === 'done' && (commits ?? needs) !== undefined ? 'met' : state);
 }
 
 /**
- * The files on which an item depends: the source that its commits change, and the groundwork of their tasks. An item that
- * changes no source is about its documents or tests.
+ * The files on which an item depends: the source that is changed by its commits, by those that it needs, and by the groundwork
+ * of its tasks. An item that changes no source is about its documents or tests.
  */
-function listItemFiles({ commits = [] }: ItemJson, { difference, tasks }: ScopeFacts): readonly string[] {
+function listItemFiles({ commits = [], needs = [] }: ItemJson, { difference, tasks }: ScopeFacts): readonly string[] {
   const filesOf = ({ commit }: { readonly commit: string }) => difference.filesByCommit.get(commit) ?? [];
   const groundwork = tasks
     .filter(({ id }) => commits.some(({ task }) => task === bareId(id)))
     .flatMap(({ parts = [] }) => parts.filter(({ items }) => items.length === 0));
   const own = commits.flatMap(filesOf);
-  return [...(own.some(isSource) ? own.filter(isSource) : own), ...groundwork.flatMap(filesOf).filter(isSource)];
+  return [
+    ...(own.some(isSource) ? own.filter(isSource) : own),
+    ...[...needs, ...groundwork].flatMap(filesOf).filter(isSource),
+  ];
 }
 
 /** Whether an agent of the `work` has raised a suspicion that the earlier tester could not see. */

@@ -67,6 +67,7 @@ test.each([
   { why: "a change of an item's source", paths: ['a.js'], asked: 'a' },
   { why: 'a change of a file that two items have', paths: ['shared.js'], asked: 'a b' },
   { why: "a change of a task's groundwork", paths: ['helper.js'], asked: 'c' },
+  { why: 'a change of what an item needs', paths: ['a.js'], items: { c: { needs: [{ commit: 'a1' }] } }, asked: 'a c' },
   { why: 'a note and a test', paths: ['CHANGELOG.md', 'NEWS', 'a.test.js'], asked: '' },
   { why: 'a change of the document that is an item', paths: ['README.md'], asked: 'd' },
   { why: 'a note, for a criterion that is no item', paths: ['CHANGELOG.md'], plain: ['p'], asked: 'p' },

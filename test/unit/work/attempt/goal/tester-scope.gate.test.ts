@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { splitBlocks } from '#prompts/blocks.ts';
+import { describeEvidence } from '#views/item-report.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { mergedRun } from '../../../runs/land/merged-run.ts';
 
@@ -53,12 +54,13 @@ test.each([
 
   await work('fix', { 'b.js': 'better' });
   expect(await check()).toMatchObject({ criteria: '- b: b', 'changed files': expect.stringContaining('b.js') });
-  const { criteria, status } = await readGoal();
+  const { criteria, items, status } = await readGoal();
   expect([status, ...criteria.map(({ evidence, triedIn }) => [evidence, triedIn])]).toEqual([
     'met',
     ['Round 1.', first],
     ['Round 3.', undefined],
   ]);
+  expect(items.map(describeEvidence)).toEqual([`Round 1. (tried in ${first.slice(0, 12)})`, 'Round 3.']);
 });
 
 test('a manifest or a message of the user has everything tried again', async () => {
