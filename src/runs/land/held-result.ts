@@ -43,6 +43,8 @@ export interface ResultOptions {
   /** The project's state directory, which confined commands cannot read. */
   readonly stateDir: string;
   readonly verifyJobs: number | undefined;
+  /** How many trials of items may run at a time. */
+  readonly trialJobs: number;
   /** Whether the run had ended before this landing, so that the user may have worked on its result branch. */
   readonly hasEnded: boolean;
   /** Aborts `verify` and waiting. Refs and the log are still updated. */
@@ -144,6 +146,10 @@ export class HeldResult {
     return this.#edit;
   }
 
+  get trialJobs(): number {
+    return this.#options.trialJobs;
+  }
+
   async open(): Promise<void> {
     const { base, hasEnded, place, remote } = this.#options;
     const { decision, head } = await this.read();
@@ -192,15 +198,24 @@ export class HeldResult {
   }
 
   /**
-   * Verifies `commit` with the commands of `task`. A `trial` is expected to fail at times, so its output is not shown.
+   * Verifies `commit` with the commands of `task`. A `trial` is expected to fail at times, so its failure is not shown.
+   * One that runs `beside` others prints nothing, is not repeated after a failure, and also stops on that signal.
    *
    * @throws SwarmError STOPPED after the signal.
    */
-  async verify(commit: string, task: TaskSpec, purpose: 'landing' | 'trial' = 'landing'): Promise<CommitVerdict> {
-    const { environment, onEvent, place, stateDir, verifyJobs } = this.#options;
+  async verify(
+    commit: string,
+    task: TaskSpec,
+    trial?: { readonly beside: AbortSignal | undefined },
+  ): Promise<CommitVerdict> {
+    const { environment, onEvent, place, stateDir, trialJobs, verifyJobs } = this.#options;
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
-    const signal = AbortSignal.any([this.#options.signal, this.#queue.signal]);
+    const signal = AbortSignal.any([
+      this.#options.signal,
+      this.#queue.signal,
+      ...(trial?.beside ? [trial.beside] : []),
+    ]);
     const onOutput = (text: string): void => onEvent({ type: 'verify-output', text, isCheck: true });
     const { show: onWait } = hostWaitOptions(this.#options);
     const verdict = await this.port.verifyCommit(commit, {
@@ -213,8 +228,9 @@ export class HeldResult {
       stateDir,
       task,
       verifyJobs,
+      ...(trial?.beside && { isOnce: true, onOutput: () => undefined, verifyJobs: trialJobs }),
     });
-    if (verdict.kind === 'failed' && purpose === 'landing') onEvent({ type: 'verify-failed', output: verdict.output });
+    if (verdict.kind === 'failed' && trial === undefined) onEvent({ type: 'verify-failed', output: verdict.output });
     return verdict;
   }
 

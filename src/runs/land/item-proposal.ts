@@ -2,6 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import type { Delivery, PullChange } from '#views/landing-outcome.ts';
 import { isMergedInto } from '#work/git/place.ts';
@@ -10,52 +11,88 @@ import { fetchPullBranch } from '../result/pull-branch.ts';
 import { describeItemPull } from '../result/result-work.ts';
 import { attempt, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
 import { publish } from './publish.ts';
-import { type ProposedBacklog, type PullOrder, type PullOrders, planPullOrders } from './pull-orders.ts';
+import { type ProposedBacklog, type PullOrder, planPullOrders } from './pull-orders.ts';
 
 /** Opens, updates and closes the pull requests of the items. Undefined if there is none, and no item is ready for one. */
 export async function proposeItems(
   options: StepOptions,
   backlog: ProposedBacklog,
 ): Promise<Noted<Delivery> | undefined> {
+  const sender = new PullSender(options, backlog);
   const { notices, value } = await attempt(options, async (held) => {
     const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond: [] });
-    return missing ?? planPullOrders(options, held, backlog);
+    return missing ?? planPullOrders(options, held, { ...backlog, send: (order) => sender.send(order) });
   });
-  const delivery = await (value.kind === 'ordered'
-    ? sendAll(options, value, backlog)
-    : failedAt('open', value, options));
+  if (value.kind !== 'ordered') return { notices, value: await failedAt('open', value, options) };
+  for (const order of value.orders) await sender.send(order);
+  const delivery = await sender.conclude(value.failures);
   return delivery && { notices, value: delivery };
 }
 
-/** Carries out the orders. One that fails does not stop the others. An interrupt does, and so does the loss of the run. */
-async function sendAll(
-  options: StepOptions,
-  planned: PullOrders,
-  backlog: ProposedBacklog,
-): Promise<Delivery | undefined> {
-  const { context, signal, store } = options;
-  const pulls = new Map(planned.known.map((pull) => [pull.branch, pull]));
-  const record = (pull: PullOrder['pull']): Promise<void> =>
-    store.recordPulls([...pulls.set(pull.branch, pull).values()]);
-  const [changes, failures] = [[] as PullChange[], [...planned.failures]];
-  let isOutage = false;
-  for (const [at, { change, pull }] of planned.orders.entries()) {
-    if (at > 0) await sleep(writePauseOf(context.environment), signal);
-    if (change === 'opened') await record(pull);
-    const sent = await send(options, { change, pull }, backlog);
-    if (sent.kind === 'proposed') {
-      await record({ ...pull, url: sent.url });
-      changes.push({ change, items: pull.items, url: sent.url });
-    } else if (sent.kind === 'blocked' && sent.refusal.kind === 'error') {
-      failures.push(`${pull.items.join(', ') || pull.branch}: ${sent.refusal.reason}`);
-      isOutage ||= sent.refusal.isOutage === true;
-    } else return sent;
+/** Executes orders one at a time. One that fails does not stop the others. An interrupt does, and so does the loss of the run. */
+class PullSender {
+  readonly #options: StepOptions;
+  readonly #backlog: ProposedBacklog;
+  /** The first change of each pull request, by its branch, with the items that it has now. */
+  readonly #changes = new Map<string, PullChange>();
+  readonly #failures = new Map<string, string>();
+  #isOutage = false;
+  #stop: Delivery | undefined;
+  #latest: Promise<unknown> | undefined;
+
+  constructor(options: StepOptions, backlog: ProposedBacklog) {
+    this.#options = options;
+    this.#backlog = backlog;
   }
-  const url = [...changes, ...pulls.values()].find((one) => one.url !== undefined)?.url;
-  if (url !== undefined) return { kind: 'proposed', change: 'updated', url, items: { changes, failures, isOutage } };
-  return failures.length === 0
-    ? undefined
-    : failedAt('push', { kind: 'error', reason: failures.join('\n'), isOutage }, options);
+
+  /** Returns the record of the pull request, which has a `url` if it is open. */
+  send(order: PullOrder): Promise<ItemPull> {
+    const { context, signal } = this.#options;
+    const turn = this.#latest?.then(() => sleep(writePauseOf(context.environment), signal));
+    const sent = Promise.resolve(turn).then(() => this.#execute(order));
+    this.#latest = Promise.allSettled([sent]);
+    return sent;
+  }
+
+  /** The outcome of all orders. `unplaced` has a line for each group without one. */
+  async conclude(unplaced: readonly string[]): Promise<Delivery | undefined> {
+    if (this.#stop !== undefined) return this.#stop;
+    const [changes, failures] = [[...this.#changes.values()], [...unplaced, ...this.#failures.values()]];
+    const { pulls = [] } = await this.#options.store.run();
+    const [url, isOutage] = [[...changes, ...pulls].find((one) => one.url !== undefined)?.url, this.#isOutage];
+    if (url !== undefined) return { kind: 'proposed', change: 'updated', url, items: { changes, failures, isOutage } };
+    return failures.length === 0
+      ? undefined
+      : failedAt('push', { kind: 'error', reason: failures.join('\n'), isOutage }, this.#options);
+  }
+
+  async #execute({ change, isReplaced, pull }: PullOrder): Promise<ItemPull> {
+    if (this.#stop !== undefined) return pull;
+    if (change === 'opened') await this.#record(pull.branch, pull);
+    const sent = await send(this.#options, { change, pull }, this.#backlog);
+    const { branch, items } = pull;
+    if (sent.kind === 'proposed' && isReplaced) {
+      this.#changes.delete(branch);
+      this.#failures.delete(branch);
+      await this.#record(branch, undefined);
+    } else if (sent.kind === 'proposed') {
+      this.#changes.set(branch, { change, ...this.#changes.get(branch), items, url: sent.url });
+      this.#failures.delete(branch);
+      await this.#record(branch, { ...pull, url: sent.url });
+      return { ...pull, url: sent.url };
+    } else if (sent.kind === 'blocked' && sent.refusal.kind === 'error') {
+      this.#failures.set(branch, `${items.join(', ') || branch}: ${sent.refusal.reason}`);
+      this.#isOutage ||= sent.refusal.isOutage === true;
+    } else this.#stop = sent;
+    return pull;
+  }
+
+  async #record(branch: string, pull: ItemPull | undefined): Promise<void> {
+    const { store } = this.#options;
+    const { pulls = [] } = await store.run();
+    const byBranch = new Map<string, ItemPull | undefined>(pulls.map((one) => [one.branch, one])).set(branch, pull);
+    await store.recordPulls([...byBranch.values()].filter((one) => one !== undefined));
+  }
 }
 
 function send(options: StepOptions, { change, pull }: PullOrder, { plan, work }: ProposedBacklog): Promise<Delivery> {

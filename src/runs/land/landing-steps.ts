@@ -1,5 +1,6 @@
 /** The options of a landing, and the helpers that run one of its steps while this process holds the merge queue. */
 
+import { availableParallelism } from 'node:os';
 import { hasCode, isTransient, messageOf } from '#base/errors/errors.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
@@ -122,6 +123,7 @@ async function holding<T, Failure>(
     environment: context.environment,
     stateDir: context.project.state,
     verifyJobs: settings.roster.verifyJobs,
+    trialJobs: settings.roster.verifyJobs ?? Math.min(settings.roster.nodes.length, availableParallelism()),
     onNotice: (notice) => notices.add(notice),
   };
   const value = await withResult(resultOptions, use).catch(onError);

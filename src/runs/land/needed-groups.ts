@@ -2,10 +2,11 @@
 
 import { listText } from '#base/values/text.ts';
 import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import type { WorkGroup } from './work-groups.ts';
 
 /** The verified copies of a group's commits that its pull request lacks, or why there are none. */
-type Trial = { readonly copies: readonly Rewrite[] } | { readonly failure: string };
+export type Trial = { readonly copies: readonly Rewrite[] } | { readonly failure: string };
 
 export interface TrialPort {
   /** The commits on which a new branch may start, the best first. */
@@ -14,41 +15,95 @@ export interface TrialPort {
   withChangedLines(commits: readonly string[]): Promise<readonly string[]>;
   /** Copies and verifies a group: on the branch of its only pull request, or else on `start`. */
   attempt(group: WorkGroup, start: string): Promise<Trial>;
+  /** Tries several groups at a time on the first start, as far as that is safe. A failure there is not final. */
+  attemptTogether(groups: readonly WorkGroup[], onTrial: (at: number, trial: Trial) => Promise<void>): Promise<void>;
 }
 
 /** A group with the outcome of its last trial. `reasons` say why it consists of several. */
-export interface TriedGroup extends WorkGroup {
+interface TriedGroup extends WorkGroup {
   readonly trial?: Trial;
   readonly start?: string;
   readonly reasons?: readonly string[];
+  /** Pull requests that were opened before the group was known to need their work, which moves to its own. */
+  readonly replaces?: readonly ItemPull[];
 }
+
+/** A group that has passed. */
+export type PlacedGroup = TriedGroup & { readonly trial: { readonly copies: readonly Rewrite[] } };
+
+/** Opens the pull request of a group, and returns its record. */
+type Propose = (group: PlacedGroup) => Promise<ItemPull>;
 
 const MAX_NAMED = 10;
 
-/** Tries each due group alone, and then joins each that has failed with those that it needs. A failure costs the others nothing. */
-export async function settleGroups(given: readonly WorkGroup[], port: TrialPort): Promise<readonly TriedGroup[]> {
+/**
+ * Proposes each new set of groups that are known to belong together as soon as it passes. Then joins each other due group
+ * with those that it needs, and returns these. A failure costs the others nothing.
+ */
+export async function settleGroups(
+  given: readonly WorkGroup[],
+  port: TrialPort,
+  propose: Propose,
+): Promise<readonly TriedGroup[]> {
   const search = new Search(given, port);
-  const due = given.filter(({ isDue }) => isDue);
-  for (const group of due) await search.placeAlone(group);
+  await search.proposeNewSets(propose);
+  const due = search.groups.filter(({ isDue }) => isDue);
   for (const start of port.starts) for (const group of due) await search.placeWithOthers(group, start);
   return search.groups.filter(({ isDue }) => isDue);
+}
+
+/** Groups that share a pull request, and why. */
+interface GroupSet {
+  readonly members: readonly TriedGroup[];
+  readonly reasons: readonly string[];
 }
 
 class Search {
   groups: readonly TriedGroup[];
   readonly #port: TrialPort;
   readonly #trials = new Map<string, Trial>();
+  /** The pull requests that this search has opened, oldest first. */
+  readonly #opened: ItemPull[] = [];
 
   constructor(groups: readonly WorkGroup[], port: TrialPort) {
     this.groups = groups;
     this.#port = port;
   }
 
-  async placeAlone(group: WorkGroup): Promise<void> {
+  async proposeNewSets(propose: Propose): Promise<void> {
     const [start = ''] = this.#port.starts;
-    const isAlone = (await this.#close([group])).length === 1;
-    const trial = isAlone ? await this.#attempt([group], start) : undefined;
-    if (trial !== undefined && 'copies' in trial) this.#replace([group], { ...group, start, trial });
+    const sets = await this.#listNewSets();
+    const left = new Map(sets.entries());
+    const onTrial = async (at: number, trial: Trial): Promise<void> => {
+      const set = left.get(at);
+      if (set === undefined || 'failure' in trial) return;
+      left.delete(at);
+      const group = { ...join(set.members), reasons: set.reasons, start, trial };
+      const pull = await propose(group);
+      this.#opened.push(pull);
+      this.#replace(set.members, { ...group, isDue: false, pulls: [pull] });
+    };
+    await this.#port.attemptTogether(
+      sets.map(({ members }) => join(members)),
+      onTrial,
+    );
+    for (const [at, { members }] of left) await onTrial(at, await this.#attempt(members, start));
+  }
+
+  /** Each due group with all that it is known to need or to be needed by, if none has a pull request or an obstacle. */
+  async #listNewSets(): Promise<readonly GroupSet[]> {
+    let sets: readonly GroupSet[] = [];
+    for (const group of this.groups.filter(({ isDue }) => isDue)) {
+      const known = await this.#close([group]);
+      const joined = sets.filter((set) => set.members.some((one) => known.includes(one)));
+      const members = [...new Set([...known, ...joined.flatMap((set) => set.members)])];
+      const reasons = [
+        ...joined.flatMap((set) => set.reasons),
+        ...explain(group, 'builds on lines of', known.slice(1)),
+      ];
+      sets = [...sets.filter((set) => !joined.includes(set)), { members, reasons }];
+    }
+    return sets.filter(({ members }) => members.every(({ obstacle, pulls }) => !obstacle && pulls.length === 0));
   }
 
   async placeWithOthers({ commits: [first = ''] }: WorkGroup, start: string): Promise<void> {
@@ -57,22 +112,18 @@ class Search {
     const neighbours = await this.#close([group]);
     const needed = await this.#findNeeded(neighbours, start);
     const members = await this.#close(needed ?? neighbours);
-    const joined = join(members);
+    const joined = this.#join(members);
     const urls = joined.pulls.flatMap((pull) => (group.pulls.includes(pull) ? [] : (pull.url ?? pull.branch)));
     const isApart = urls.length > 0 && (joined.pulls.length > 1 || group.undoesMerged);
     const trial = isApart
       ? { failure: `it needs the work of ${urls.join(' and ')}; merge ${urls.length > 1 ? 'those' : 'that'} first` }
       : await this.#attempt(members, start);
     if ('failure' in trial) return this.#replace([group], { trial, ...group });
-    const say = (cause: string, others: readonly WorkGroup[]): readonly string[] =>
-      others.length === 0 ? [] : [`${nameGroups([group])} ${cause} ${nameGroups(others)}.`];
+    const added = members.filter((one) => !neighbours.includes(one));
     const reasons = [
       ...members.flatMap((one) => one.reasons ?? []),
-      ...say('builds on lines of', neighbours.slice(1)),
-      ...say(
-        'fails verify without',
-        members.filter((one) => !neighbours.includes(one)),
-      ),
+      ...explain(group, 'builds on lines of', neighbours.slice(1)),
+      ...explain(group, 'fails verify without', added),
     ];
     this.#replace(members, { ...joined, reasons, start, trial });
   }
@@ -98,8 +149,8 @@ class Search {
     const found: { readonly group: TriedGroup; readonly rank: number }[] = [];
     for (const [at, group] of this.groups.entries()) {
       if (known.includes(group) || (await this.#close([group])).some(({ obstacle }) => obstacle)) continue;
-      const doubts = [!isPlaced(group), !isPlaced(group), !group.tasks.some((task) => tasks.includes(task))];
-      found.push({ group, rank: doubts.filter(Boolean).length * this.groups.length + (at < own ? own - at : at) });
+      const tier = (isPlaced(group) ? 0 : 2) + (group.tasks.some((task) => tasks.includes(task)) ? 0 : 1);
+      found.push({ group, rank: tier * this.groups.length + (at < own ? own - at : at) });
     }
     return found.sort((one, other) => one.rank - other.rank).map(({ group }) => group);
   }
@@ -115,11 +166,20 @@ class Search {
     const barred = members.find(({ obstacle }) => obstacle !== undefined);
     if (barred === members[0]) return { failure: `it ${barred?.obstacle}` };
     if (barred !== undefined) return { failure: `it needs ${nameGroups([barred])}, which ${barred.obstacle}` };
-    const group = join(members);
+    const group = this.#join(members);
     const key = `${group.pulls.length === 1 ? '' : start} ${group.commits.toSorted().join()}`;
     const trial = this.#trials.get(key) ?? (await this.#port.attempt(group, start));
     this.#trials.set(key, trial);
     return trial;
+  }
+
+  /** `members` as one group. Of the pull requests that this search has opened it keeps the latest, unless it has an older one. */
+  #join(members: readonly TriedGroup[]): TriedGroup {
+    const group = join(members);
+    const opened = this.#opened.filter((pull) => group.pulls.includes(pull));
+    const moved = opened.length === group.pulls.length ? opened.slice(0, -1) : opened;
+    const replaces = [...members.flatMap((one) => one.replaces ?? []), ...moved];
+    return { ...group, pulls: group.pulls.filter((pull) => !moved.includes(pull)), replaces };
   }
 
   /** Puts `group` in the place of the first of `members`. */
@@ -145,8 +205,12 @@ async function findLeast(
   return passing;
 }
 
-function isPlaced({ trial }: TriedGroup): boolean {
-  return trial !== undefined && 'copies' in trial;
+function explain(group: WorkGroup, cause: string, others: readonly WorkGroup[]): readonly string[] {
+  return others.length === 0 ? [] : [`${nameGroups([group])} ${cause} ${nameGroups(others)}.`];
+}
+
+export function isPlaced(group: TriedGroup): group is PlacedGroup {
+  return group.trial !== undefined && 'copies' in group.trial;
 }
 
 function join(members: readonly WorkGroup[]): WorkGroup {

@@ -16,7 +16,7 @@ import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
 import { openTrials } from './item-trials.ts';
 import type { StepOptions } from './landing-steps.ts';
-import { nameGroups, settleGroups, type TriedGroup } from './needed-groups.ts';
+import { isPlaced, nameGroups, type PlacedGroup, settleGroups } from './needed-groups.ts';
 import { groupWork, type ResultFacts } from './work-groups.ts';
 
 export interface ProposedBacklog extends Pick<ResultFacts, 'isFinal'> {
@@ -27,22 +27,26 @@ export interface ProposedBacklog extends Pick<ResultFacts, 'isFinal'> {
 /** A change to a pull request. `pull` is its record after that. */
 export interface PullOrder extends Pick<PullChange, 'change'> {
   readonly pull: ItemPull;
+  /** Present if it is closed because its work moves to another. Its record is then dropped. */
+  readonly isReplaced?: true;
 }
 
 export interface PullOrders {
   readonly kind: 'ordered';
-  /** The pull requests so far, with those of the runs that this one continues. */
-  readonly known: readonly ItemPull[];
   readonly orders: readonly PullOrder[];
   /** One line for each group that cannot be proposed. */
   readonly failures: readonly string[];
 }
 
-/** Copies and verifies the new work. Nothing is pushed. @throws SwarmError as `HeldResult.verify`; BAD_INPUT if GitHub or git fails. */
+/**
+ * Copies and verifies the new work. Passes each new pull request to `send` as soon as it is ready, and returns the other orders.
+ *
+ * @throws SwarmError as `HeldResult.verify`; BAD_INPUT if GitHub or git fails.
+ */
 export async function planPullOrders(
   options: StepOptions,
   held: HeldResult,
-  { isFinal, plan, work }: ProposedBacklog,
+  { isFinal, plan, send, work }: ProposedBacklog & { send(order: PullOrder): Promise<ItemPull> },
 ): Promise<PullOrders> {
   const { signal, store, worktrees } = options;
   if (held.edit !== undefined) held.notify(`your changes to ${resultBranch(worktrees.run)} are in no pull request`);
@@ -63,15 +67,18 @@ export async function planPullOrders(
   if (target === undefined) throw new SwarmError('BAD_INPUT', `${plan.remote} has no branch ${plan.base}`);
   const trials =
     groups.some(({ isDue }) => isDue) && (await openTrials(held, { chain, plan, pulls: known, signal, target }));
-  const tried = trials ? await settleGroups(groups, trials) : [];
+  const taken = new Set([...pulls.keys()].map(({ branch }) => branch));
+  const tried = trials ? await settleGroups(groups, trials, (group) => send(toOrder(group, facts, taken))) : [];
   const orders = new Map<string, PullOrder>();
-  const add = (order: PullOrder | undefined) => order && orders.set(order.pull.branch, order);
+  const add = (order: PullOrder) => orders.set(order.pull.branch, order);
   for (const pull of known) {
     if (withdrawn.includes(pull)) add({ change: 'closed', pull: { ...pull, isWithdrawn: true } });
     else if (pull.url === undefined) add({ change: 'opened', pull });
   }
-  for (const group of tried)
-    add(toOrder(group, { ...facts, taken: [...pulls.keys()].map(({ branch }) => branch).concat([...orders.keys()]) }));
+  const placed = tried.filter(isPlaced);
+  // Closing comes first, so that an interruption cannot leave an item in two pull requests.
+  for (const pull of placed.flatMap(({ replaces = [] }) => replaces)) add({ change: 'closed', isReplaced: true, pull });
+  for (const group of placed) add(toOrder(group, facts, taken));
   const behind = tried.filter(({ pulls: own, start = target.commit }) => own.length === 0 && start !== target.commit);
   if (behind.length > 0)
     held.notify(
@@ -80,7 +87,7 @@ export async function planPullOrders(
   const failures = tried.flatMap(({ trial, ...group }) =>
     trial && 'failure' in trial ? `${nameGroups([group])}: ${trial.failure}` : [],
   );
-  return { kind: 'ordered', known, orders: [...orders.values()], failures };
+  return { kind: 'ordered', orders: [...orders.values()], failures };
 }
 
 /** The state of each pull request. One that was only pushed counts as open, and one that was not even pushed is left out. */
@@ -99,17 +106,22 @@ async function readStates(
   return states;
 }
 
-/** The order for a group that has passed. `taken`: the branches that are in use. */
+/** The order for a group that has passed. `taken` has the branches that are in use, and gains a new one. */
 function toOrder(
-  { names, pulls: [before], reasons = [], trial }: TriedGroup,
-  { goal, runId, taken }: ResultFacts & { readonly taken: readonly string[] },
-): PullOrder | undefined {
-  if (trial === undefined || !('copies' in trial)) return undefined;
+  { names, pulls: [before], reasons = [], trial }: PlacedGroup,
+  { goal, runId }: ResultFacts,
+  taken: Set<string>,
+): PullOrder {
   const items = goal.items?.flatMap(({ id }) => (names.includes(id) ? id : [])) ?? [];
   const stem = itemBranch(runId, items[0] ?? names[0] ?? '');
   let branch = stem;
-  for (let number = 2; taken.includes(branch); number += 1) branch = `${stem}-${number}`;
-  const reason = shortened([before?.reason ?? [], ...reasons].flat().join(' '), MAX_LINE_CHARS) || undefined;
+  for (let number = 2; taken.has(branch); number += 1) branch = `${stem}-${number}`;
+  taken.add(before?.branch ?? branch);
+  const reason =
+    shortened(
+      [before?.reason ?? [], reasons.filter((one) => !before?.reason?.includes(one))].flat().join(' '),
+      MAX_LINE_CHARS,
+    ) || undefined;
   const commits = [...(before?.commits ?? []), ...trial.copies];
   return {
     change: before?.url ? 'updated' : 'opened',

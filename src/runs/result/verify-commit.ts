@@ -23,6 +23,8 @@ interface Check {
   readonly verifyJobs: number | undefined;
   /** Run `setup` even if its output could be reused. */
   readonly isFresh?: boolean;
+  /** Do not run the commands again after a failure. */
+  readonly isOnce?: boolean;
   readonly signal: AbortSignal;
   onOutput(text: string): void;
   onSetupOutput?(text: string): void;
@@ -40,6 +42,7 @@ export async function verifyCommit(commit: string, check: Check): Promise<Commit
   try {
     const first = await verifyOnce(commit, check);
     if (first.kind === 'passed') return { kind: 'passed', ...present({ notice: first.notice }) };
+    if (check.isOnce) return { kind: 'failed', reason: first.failure.reason, output: first.failure.output };
     check.onOutput(`${first.failure.reason}; running it again\n`);
     const second = await verifyOnce(commit, { ...check, isFresh: true });
     if (second.kind === 'passed')

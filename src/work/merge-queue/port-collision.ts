@@ -9,7 +9,7 @@ import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { clip } from '#base/values/text.ts';
 import { gitIn, type Worktree } from '../git/place.ts';
 import { makeClean } from '../worktree/open/clean-checkout.ts';
-import { type HeldPort, listHeldPorts } from '../worktree/steps/held-ports.ts';
+import { FIRST_EPHEMERAL_PORT, type HeldPort, listHeldPorts } from '../worktree/steps/held-ports.ts';
 import type { CleanCheck } from './check.ts';
 import type { CheckOutcome } from './port.ts';
 
@@ -28,8 +28,6 @@ const MAX_RUNS = 20;
 /** The total time that one check waits for ports that are not certain to be the cause. */
 const MAX_UNCERTAIN_MS: Millis = 5 * 60_000;
 const SAMPLE_INTERVAL_MS: Millis = 250;
-/** The lowest port that systems assign by themselves. A lower one may be the default of a framework, which no file mentions. */
-const FIRST_EPHEMERAL_PORT = 32_768;
 const MAX_LINE_LENGTH = 400;
 
 const IN_USE = /EADDRINUSE|address in use|\b(?:address|port|http)\b.{0,80}\balready (?:in use|used|allocated)/i;

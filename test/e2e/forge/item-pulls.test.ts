@@ -126,6 +126,46 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   ]);
 });
 
+test('an item that turns out to need two opened pull requests joins the later one, which replaces the other', async () => {
+  const { it, listOpen, night } = await nights(['', '', 'do: echo needs item-101 item-102 > item-103 end']);
+  const { exitCode, stdout } = await night();
+  expect(exitCode, stdout).toBe(0);
+  expect(listOpen()).toEqual(['#101 #102 #103 CHANGELOG.md item-101 item-102 item-103']);
+  const [{ goal, pulls }] = await it.runs();
+  expect([pulls.length, goal.items.map(({ pullRequest }) => pullRequest.at(-1)).join('')]).toEqual([1, '222']);
+});
+
+/** Runs a night of two issues, whose trials run `script` with `item` and the test's directory `here`. */
+async function tryingWith(script: string) {
+  const night = await nights(['', '']);
+  const { project } = night;
+  const file = project.write(
+    'verify.cjs',
+    `const fs = require('fs'), here = __dirname, items = fs.readdirSync('.').filter((name) => name.startsWith('item-'));
+    const until = (name) => void (fs.existsSync(here + '/' + name) || setTimeout(until, 20, name)), [item] = items;
+    if (items.length === 1 && fs.readFileSync(here + '/calls', 'utf8').includes('check')) { ${script} }`,
+  );
+  return { ...night, flags: ['--verify', `node ${file}`, '--verify-jobs', '2'] };
+}
+
+test('trials run side by side, and a pull request opens while another item is still being verified', async () => {
+  const { flags, it, listOpen, night, project } = await tryingWith(`if (item === 'item-101') until('opened');`);
+  it.github.intercept = async ({ name }, execute) => {
+    if (name === 'createPullRequest') project.write('opened', '');
+    return execute();
+  };
+  await night(...flags);
+  expect(listOpen()).toEqual(['#102 CHANGELOG.md item-102', '#101 CHANGELOG.md item-101']);
+});
+
+test('a trial that listens on a fixed port is stopped, and runs again alone', async () => {
+  const { flags, listOpen, night } = await tryingWith(`
+    const listen = (port) => require('net').createServer().on('error', () => listen(port + 1)).listen(port, '127.0.0.1');
+    if (item === 'item-102' && !fs.existsSync(here + '/served')) fs.writeFileSync(here + '/served', ''), listen(20000);`);
+  await night(...flags);
+  expect(listOpen().sort()).toEqual(['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102']);
+});
+
 test('a branch that was pushed without a pull request gets none once an item of it is reverted', async () => {
   const { it, listOpen, night, project } = await nights(['', ''], '--pr');
   const refusal = { status: 200, body: { errors: [{ type: 'UNPROCESSABLE', message: 'A rule forbids this branch' }] } };

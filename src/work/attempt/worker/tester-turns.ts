@@ -1,4 +1,5 @@
 /** Lets the testers of a round take turns if they are known to share a server or a database. */
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { hasArea } from '#consensus/tasks/goal/round.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { RunPlace } from '../../git/place.ts';
@@ -24,7 +25,7 @@ interface Tester {
 }
 
 /** Whether the settings of a task name a service that all of its checkouts would use. */
-export function namesSharedService({ env, envFrom = [], sandboxHosts = [], worktree }: TaskRecord['spec']): boolean {
+export function namesSharedService({ env, envFrom = [], sandboxHosts = [], worktree }: TaskSpec): boolean {
   return (
     SERVICE_COMMAND.test(worktree?.setup ?? '') ||
     [...Object.keys(env), ...envFrom].some((name) => SERVICE_VARIABLE.test(name)) ||

@@ -1,10 +1,13 @@
 /** Attributes the listening ports of this machine to worktrees. */
 import { basename } from 'node:path';
 import { listListeners } from '#base/shell/listening.ts';
-import { idOf, type Worktree } from '../../git/place.ts';
+import { idOf, type RunPlace, type Worktree } from '../../git/place.ts';
 import { isMergeCheckout } from '../open/merge-checkout.ts';
 import { listActivities } from '../shared-state/guard.ts';
 import { realPath } from '../shared-state/snapshot.ts';
+
+/** The lowest port that systems assign by themselves. A lower one was chosen by a program or a framework. */
+export const FIRST_EPHEMERAL_PORT = 32_768;
 
 export interface HeldPort {
   readonly port: number;
@@ -36,4 +39,11 @@ export async function listHeldPorts(
     const holder = isMergeCheckout(name) ? 'another check' : `task ${idOf(name)}`;
     return [{ port, holder, isTemporary: worktree.isBusy }];
   });
+}
+
+/** Whether a process in one of the repository's clean checkouts listens on a port that it has chosen itself. */
+export async function hasCheckOnFixedPort({ repository }: Pick<RunPlace, 'repository'>): Promise<boolean> {
+  const checks = listActivities(repository).filter(({ isBusy, record }) => isBusy && isMergeCheckout(basename(record)));
+  const listeners = checks.length === 0 ? [] : await listListeners(checks.map(({ path }) => realPath(path)));
+  return listeners.some(({ directory, port }) => directory !== undefined && port < FIRST_EPHEMERAL_PORT);
 }

@@ -4,7 +4,7 @@ import { settleGroups } from '#runs/land/needed-groups.ts';
 import { SEED } from '../../../support/seed.ts';
 
 /** Settles groups of one commit each. `needs` and `lines` name what a commit fails or conflicts without; `broken` fail on the tip. */
-async function settle(names, { broken = [], fields = {}, lines = {}, needs = {} }) {
+async function settle(names, { broken = [], fields = {}, lines = {}, needs = {}, together }) {
   const tried: string[][] = [];
   const given = names.map((name) => ({
     names: [name],
@@ -14,18 +14,30 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {} 
     isDue: true,
     ...fields[name],
   }));
-  const groups = await settleGroups(given, {
+  const attempt = async ({ commits }, start) => {
+    tried.push(commits);
+    const lacks = commits.some((id) => needs[id]?.some((other) => !commits.includes(other)));
+    const fails = lacks || (start === 'tip' && commits.some((id) => broken.includes(id)));
+    return fails ? { failure: 'it fails' } : { copies: commits.map((id) => ({ from: id, to: id })) };
+  };
+  const port = {
     starts: ['tip', 'base'],
     withChangedLines: async (commits) => commits.flatMap((id) => [id, ...(lines[id] ?? [])]),
-    async attempt({ commits }, start) {
-      tried.push(commits);
-      const lacks = commits.some((id) => needs[id]?.some((other) => !commits.includes(other)));
-      const fails = lacks || (start === 'tip' && commits.some((id) => broken.includes(id)));
-      return fails ? { failure: 'it fails' } : { copies: commits.map((id) => ({ from: id, to: id })) };
+    attempt,
+    async attemptTogether(sets, onTrial) {
+      for (const [at, set] of together ? sets.entries() : [])
+        await onTrial(at, set.commits.includes(together.fails) ? { failure: 'it is slow' } : await attempt(set, 'tip'));
     },
+  };
+  const proposed: { afterRuns: number }[] = [];
+  const later = await settleGroups(given, port, async (group) => {
+    proposed.push({ ...group, afterRuns: tried.length });
+    return { url: group.commits.toSorted().join('').toUpperCase() };
   });
+  const isExtended = ({ commits: [id] }) => later.some(({ commits }) => commits.includes(id));
+  const groups = [...proposed.filter((group) => !isExtended(group)), ...later];
   const shown = groups.map(({ commits, start, trial }) => `${commits.toSorted().join('')} ${trial.failure ?? start}`);
-  return { groups, shown, tried };
+  return { groups, proposed, shown: shown.sort(), tried };
 }
 
 const pulls = (url) => ({ pulls: [{ url }], isDue: false });
@@ -33,9 +45,20 @@ const pulls = (url) => ({ pulls: [{ url }], isDue: false });
 test.each([
   { why: 'none needs another', shown: ['a tip', 'b tip', 'c tip', 'd tip'], runs: 4 },
   { why: 'one needs its neighbour', needs: { c: ['b'] }, shown: ['a tip', 'bc tip', 'd tip'], runs: 5 },
-  { why: 'one changes the lines of another', lines: { d: ['a'] }, shown: ['ad tip', 'b tip', 'c tip'], runs: 4 },
+  { why: 'one changes the lines of another', lines: { d: ['a'] }, shown: ['ad tip', 'b tip', 'c tip'], runs: 3 },
   { why: 'two need each other', needs: { a: ['d'], d: ['a'] }, shown: ['ad tip', 'b tip', 'c tip'] },
+  {
+    why: 'one is known to need two',
+    ...{ needs: { d: ['a', 'c'] }, lines: { d: ['a', 'c'] } },
+    ...{ shown: ['acd tip', 'b tip'], runs: 2 },
+  },
   { why: 'one needs two', needs: { d: ['a', 'c'] }, shown: ['acd tip', 'b tip'] },
+  {
+    why: 'one fails only beside others',
+    together: { fails: 'b' },
+    shown: ['a tip', 'b tip', 'c tip', 'd tip'],
+    runs: 4,
+  },
   { why: 'one fails on the new target', broken: ['b'], needs: { c: ['b'] }, shown: ['a tip', 'bc base', 'd tip'] },
   {
     why: 'one always fails',
@@ -64,9 +87,14 @@ test.each([
   expect(found.tried.length).toBeLessThanOrEqual(runs ?? 16);
 });
 
-test.each([0, 1, 2, 3, 4])(
-  'of 100 groups, exactly those that need each other are joined, with few runs: seed + %i',
-  async (offset) => {
+test.each([undefined, {}])('each group is proposed before the next has been tried: together %o', async (together) => {
+  const { proposed } = await settle([...'abcd'], { together });
+  expect(proposed.map(({ afterRuns }) => afterRuns)).toEqual([1, 2, 3, 4]);
+});
+
+test.each([0, 1, 2, 3, 4].flatMap((offset) => [true, false].map((areKnown) => ({ areKnown, offset }))))(
+  'of 100 groups, exactly those that need each other are joined, with few runs: seed + $offset, known: $areKnown',
+  async ({ areKnown, offset }) => {
     const random = createRandom(SEED + offset);
     const names = Array.from({ length: 100 }, (_, at) => `g${at}`);
     const pick = () => names[Math.floor(random() * names.length)];
@@ -74,7 +102,7 @@ test.each([0, 1, 2, 3, 4])(
     const needs = Object.fromEntries(
       edges.map(([name]) => [name, edges.flatMap(([one, other]) => (one === name ? other : []))]),
     );
-    const { groups, tried } = await settle(names, { needs });
+    const { groups, tried } = await settle(names, { needs, lines: areKnown ? needs : {} });
     const reach = (name) => {
       const found = new Set([name]);
       for (const one of found) for (const edge of edges) if (edge.includes(one)) for (const end of edge) found.add(end);
@@ -83,6 +111,6 @@ test.each([0, 1, 2, 3, 4])(
     for (const { commits, trial } of groups)
       expect([commits.toSorted(), trial.failure]).toEqual([reach(commits[0]), undefined]);
     expect(groups.flatMap(({ commits }) => commits)).toHaveLength(names.length);
-    expect(tried.length).toBeLessThanOrEqual(names.length + 11 * edges.length);
+    expect(tried.length).toBeLessThanOrEqual(areKnown ? groups.length : names.length + 11 * edges.length);
   },
 );
