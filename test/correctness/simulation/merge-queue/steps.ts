@@ -122,12 +122,13 @@ export class ModelSteps implements AttemptSteps {
     if (this.#world.plan.hasChecks) await setting.host.step(MAX_AGENT_MS, signal);
     const { earlierTests, weakens } = this.#world.repository.changeOf(commit);
     const isLoss = this.#lease.worktree.lostTests === commit;
+    const known = { details: '', reviews: setting.machine.tasks.get(this.#lease.claim.taskId)?.reviews };
     if (earlierTests && mayDefer && !weakens && !isLoss) {
       const deferred = { outcome: 'deferred', files: ['a.test.js'], failing: [], onlyAdded: true } as const;
-      return { holds: [], details: '', addedTests: deferred.files, earlierTests: deferred };
+      return { ...known, holds: [], addedTests: deferred.files, earlierTests: deferred };
     }
     const kinds = [isLoss && 'test-loss', earlierTests === 'fail' && 'earlier-tests', weakens && 'weakened'] as const;
-    return { holds: kinds.flatMap((kind): Hold[] => (kind ? [{ kind, text: kind }] : [])), details: '' };
+    return { ...known, holds: kinds.flatMap((kind): Hold[] => (kind ? [{ kind, text: kind }] : [])) };
   }
 
   async review({
