@@ -31,6 +31,15 @@ export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
     test: 'the output of a failed install is not reused',
   },
   {
+    id: 'copy-keeps-other-path',
+    bug: 'a copy of the output of setup runs the code of the checkout in which it was made',
+    file: 'work/worktree/setup/output.ts',
+    find: "found === 'replaceable'",
+    replace: "found === 'fixed'",
+    killedBy: STORE,
+    test: 'text and links get the path of their checkout',
+  },
+  {
     id: 'spare-keeps-its-process',
     bug: "a directory in which a process still works becomes the next task's worktree",
     file: 'work/worktree/spares/create.ts',

@@ -21,13 +21,12 @@ const NODE = {
   build: '',
 };
 const TOOLS = [
-  { ...NODE, name: 'npm', command: 'npm ci', lock: `${PACK}; npm install --package-lock-only`, elsewhere: 'reused' },
+  { ...NODE, name: 'npm', command: 'npm ci', lock: `${PACK}; npm install --package-lock-only` },
   {
     ...NODE,
     name: 'pnpm',
     command: 'pnpm install --frozen-lockfile',
     lock: `${PACK}; pnpm install --lockfile-only`,
-    elsewhere: 'ran',
   },
   {
     name: 'a Python environment',
@@ -41,7 +40,6 @@ echo ./dep-$V-py3-none-any.whl >requirements.txt`,
     probe: '.venv/bin/python -m dep',
     addBuild: 'true',
     build: ' && cp source.txt built.txt',
-    elsewhere: 'ran',
   },
 ];
 
@@ -55,7 +53,7 @@ const checkout = await openCheckout(place);
 await makeClean(checkout, commit);
 await runSetup(checkout, { ...step, signal: new AbortController().signal });`;
 
-describe.for(TOOLS)('with $name', ({ addBuild, build, command, elsewhere, file, lock, probe }) => {
+describe.for(TOOLS)('with $name', ({ addBuild, build, command, file, lock, probe }) => {
   async function project() {
     const files = {
       '.gitignore': 'node_modules\n.venv\n',
@@ -72,10 +70,11 @@ describe.for(TOOLS)('with $name', ({ addBuild, build, command, elsewhere, file, 
     const task = await openTask('a');
     expect(await setUp(task)).toBe('ran');
     expect(bash(task.path, `${disguisedEdit(file)}; grep -o v9 ${file}`)).toBe('v9');
-    expect([await setUpQueue(), bash(queue.path, probe)]).toEqual([elsewhere, 'v1']);
+    expect([await setUpQueue(), bash(queue.path, probe)]).toEqual(['reused', 'v1']);
+    expect(bash(queue.path, `grep -rIlF '${task.path}' . || true`)).toBe('');
     bash(queue.path, disguisedEdit(file));
     expect([await setUpQueue(), bash(queue.path, `grep -o v1 ${file}; ${probe}`)]).toEqual(['reused', 'v1\nv1']);
-    expect(bash(queue.path, 'find .. -type f -links +1')).toBe('');
+    expect(bash(queue.path, 'find ../.. -type f -links +1')).toBe('');
     commit(`V=2; ${lock}`);
     expect([await setUpQueue(), bash(queue.path, probe)]).toEqual(['ran', 'v2']);
   });
@@ -102,6 +101,6 @@ describe.for(TOOLS)('with $name', ({ addBuild, build, command, elsewhere, file, 
     });
     expect(await once(holder, 'exit')).toEqual([null, 'SIGKILL']);
     expect([await setUpQueue(), await setUpQueue(), bash(queue.path, probe)]).toEqual(['ran', 'reused', 'v1']);
-    expect(bash(queue.path, 'find .. -name half')).toBe('');
+    expect(bash(queue.path, 'find ../.. -name half')).toBe('');
   });
 });

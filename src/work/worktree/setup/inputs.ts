@@ -10,6 +10,7 @@ import { gitIn, type Worktree } from '../../git/place.ts';
 import { readSettings } from '../../sandbox/paths.ts';
 import { instructionNames } from '../checkout/instruction-files.ts';
 import { isDependencyPath } from '../files/dependency-folders.ts';
+import { HUSKY_PATH } from './husky.ts';
 import { parseInstalls } from './inputs-command.ts';
 import { InputSet, UnknownInputs } from './inputs-set.ts';
 
@@ -61,7 +62,8 @@ async function inferredDigest(worktree: Checkout, step: SetupCommand): Promise<s
 
 /**
  * A digest of all that an unused checkout has, which stands for inputs that are not known: its commit, from which a
- * build may take its version, and the files that differ from that. Instructions for agents do not count.
+ * build may take its version, and the files that differ from that. Instructions for agents and the user's
+ * hooks do not count, because only some checkouts get them.
  */
 export async function commitDigest(worktree: Worktree, { signal }: SetupCommand): Promise<string> {
   const git = async (...args: readonly string[]) => (await gitIn(worktree, args, { signal })).stdout;
@@ -74,7 +76,7 @@ export async function commitDigest(worktree: Worktree, { signal }: SetupCommand)
   const hash = createHash('sha256').update(commit);
   const pauses = new Pauses();
   for (const file of lists.join('').split('\0').slice(0, -1)) {
-    if (isSetup(file)) continue;
+    if (isSetup(file) || HUSKY_PATH.test(file)) continue;
     const path = join(worktree.path, file);
     hash.update(JSON.stringify([file, lstatSync(path, { throwIfNoEntry: false })?.size]));
     // Included packages and large files would take long to read.

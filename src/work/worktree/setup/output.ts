@@ -10,6 +10,7 @@ import { wrapperDirectory } from '../../git/wrapper-path.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { hasDaemons } from '../isolation/daemons.ts';
 import { compareStamps, type Stamps, stampTrees } from './file-trees.ts';
+import { HUSKY_PATH, readHuskySetting, settingsFile } from './husky.ts';
 import { findMarks, marksOf } from './own-paths.ts';
 
 export interface Output {
@@ -21,6 +22,8 @@ export interface Output {
   readonly marked: readonly string[];
   /** True if the output contains the path of its checkout where it cannot be replaced. */
   readonly isPathBound: boolean;
+  /** See `readHuskySetting`. */
+  readonly gitSetting?: string | undefined;
 }
 
 /** The output, or why it is not the whole effect of the command. */
@@ -39,17 +42,21 @@ export async function watchSetup(
   command: string,
 ): Promise<(() => Promise<Observation>) | undefined> {
   const stampCheckout = () => stampTrees(worktree.path, readdirSync(worktree.path));
-  const [before, outsideBefore] = [await stampCheckout(), await stampOutside(worktree)];
+  const [all, outsideBefore] = [await stampCheckout(), await stampOutside(worktree)];
   if (!(await settleStamps(worktree.path))) return undefined;
   return async () => {
     if (await hasDaemons(worktree)) return { reason: 'it leaves a process running' };
     const outside = compareStamps({ before: outsideBefore, after: await stampOutside(worktree) });
-    if ([...outside.added, ...outside.changed].some((path) => !path.includes('__pycache__'))) {
+    const gitSetting = outside.added.includes(settingsFile(worktree)) ? readHuskySetting(worktree) : undefined;
+    const isCopied = (path: string): boolean => gitSetting !== undefined && path === settingsFile(worktree);
+    if ([...outside.added, ...outside.changed].some((path) => !path.includes('__pycache__') && !isCopied(path))) {
       return { reason: "it changes git's settings or hooks, or a Python environment outside the checkout" };
     }
+    const tracked = new Set((await gitIn(worktree, ['ls-files', '-z'])).stdout.split('\0'));
+    const hasNewHooks = gitSetting !== undefined && ![...tracked].some((path) => HUSKY_PATH.test(path));
+    const before = new Map([...all].filter(([path]) => !(hasNewHooks && HUSKY_PATH.test(path))));
     const after = await stampCheckout();
     const { added: roots, changed } = compareStamps({ after, before });
-    const tracked = new Set(changed.length === 0 ? [] : (await gitIn(worktree, ['ls-files', '-z'])).stdout.split('\0'));
     // Git does not see, and so does not undo, what `git lfs pull` or most calls of chmod do.
     const lasting = changed.find(
       (path) => !tracked.has(path) || modeAndSize(before, path) !== modeAndSize(after, path),
@@ -61,7 +68,7 @@ export async function watchSetup(
     if (roots.length === 0 || (ENVIRONMENT_MANAGER.test(command) && !names.has('pyvenv.cfg'))) {
       return { reason: 'it does not install into the checkout' };
     }
-    return inspectFiles(worktree, { roots, stamps });
+    return inspectFiles(worktree, { gitSetting, roots, stamps });
   };
 }
 
@@ -76,7 +83,10 @@ function stampOutside({ path, slot }: Worktree): Promise<Stamps> {
   return stampTrees('', [...paths, join(gitFolderOf(path) ?? path, 'config.worktree')].filter(existsSync));
 }
 
-async function inspectFiles(worktree: Worktree, output: Pick<Output, 'roots' | 'stamps'>): Promise<Observation> {
+async function inspectFiles(
+  worktree: Worktree,
+  output: Pick<Output, 'gitSetting' | 'roots' | 'stamps'>,
+): Promise<Observation> {
   const top = canonical(worktree.path);
   const marks = marksOf(worktree);
   const pauses = new Pauses();

@@ -13,11 +13,13 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { settleStamps } from '#base/shell/file-stamps.ts';
 import { mkdir, rename, rm, utimesSync } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { Worktree } from '../../git/place.ts';
+import { gitIn, type Worktree } from '../../git/place.ts';
 import { hasDirectory } from '../files/directory.ts';
 import { removeInBackground } from '../files/remove-all.ts';
 import { readStored, writeStored } from '../record/record.ts';
+import { replaceFile } from '../shared-state/store.ts';
 import { compareStamps, copyTrees, discardTree, isPresent, moveTrees, type Stamps, stampTrees } from './file-trees.ts';
+import { HUSKY_PATH, settingsFile } from './husky.ts';
 import type { Output } from './output.ts';
 import { type Marks, marksOf, replaceMarks } from './own-paths.ts';
 import { createEntryDirectory, entryDirectory, ifStoreFails, pathsIn } from './store-directory.ts';
@@ -38,6 +40,7 @@ const entrySchema = z.discriminatedUnion('kind', [
     bytes: z.number(),
     /** See `Output.marked`. */
     marked: z.array(z.string()).readonly().default([]),
+    gitSetting: z.string().optional(),
     /** True if the command may have read tracked files that its `setupInputs` lack. */
     readsMore: z.boolean().default(true),
   }),
@@ -93,9 +96,9 @@ export async function saveOutput(
   output: Output & Pick<StoredOutput, 'readsMore'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { bytes, marked, readsMore, roots } = output;
+  const { bytes, gitSetting, marked, readsMore, roots } = output;
   await requireRoom(await createEntryDirectory(worktree, key), bytes);
-  const entry = { kind: 'stored', id: `output-${randomUUID()}`, roots, bytes, marked, readsMore } as const;
+  const entry = { kind: 'stored', id: `output-${randomUUID()}`, roots, bytes, gitSetting, marked, readsMore } as const;
   const [stored, marks] = [{ ...entry, key }, marksOf(worktree)];
   const original = copyDirectory(worktree, stored, 'original');
   try {
@@ -124,7 +127,11 @@ async function requireRoom(directory: string, bytes: number): Promise<void> {
  * it has added no file there.
  */
 export async function restoreOutput(worktree: Worktree, stored: StoredOutput, signal: AbortSignal): Promise<boolean> {
-  const { key, marked, roots } = stored;
+  const { gitSetting, key, marked, roots } = stored;
+  if (gitSetting !== undefined && isPresent(settingsFile(worktree))) return false;
+  const hooks = gitSetting === undefined ? [] : roots.filter((root) => HUSKY_PATH.test(root));
+  // The user's copy of the hooks gives way, as it would to the command.
+  if (hooks.length > 0) await gitIn(worktree, ['--literal-pathspecs', 'clean', '-qffdx', '--', ...hooks], { signal });
   const isFree = (root: string) => hasDirectory(worktree, dirname(root)) && !isPresent(join(worktree.path, root));
   if (!roots.every(isFree)) return false;
   const draft = copyDirectory(worktree, stored, `draft-${randomUUID()}`);
@@ -146,6 +153,7 @@ export async function restoreOutput(worktree: Worktree, stored: StoredOutput, si
     }
     await writeManifest(worktree.record, stored, copy);
     await moveTrees(roots, { from: filesOf(draft), to: worktree.path });
+    if (gitSetting !== undefined) replaceFile(settingsFile(worktree), gitSetting);
     return true;
   } catch (error) {
     for (const root of roots) await rm(join(worktree.path, root), { force: true, recursive: true });

@@ -2,12 +2,16 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Worktree } from '#work/git/place.ts';
+import { withGitWrapper } from '#work/git/wrapper-path.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { closeWorktree } from '#work/worktree/cleanup/remove-worktree.ts';
 import { uncommittedWork, writtenBy } from '#work/worktree/files/provenance.ts';
 import { endDaemons } from '#work/worktree/isolation/daemons.ts';
+import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { readHuskySetting } from '#work/worktree/setup/husky.ts';
 import { setAsideOutput } from '#work/worktree/setup/store.ts';
+import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
 import { runSetup } from '#work/worktree/steps/step.ts';
 import { bash } from '../../../../support/worktree/isolation.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
@@ -131,6 +135,26 @@ test('text and links get the path of their checkout, also in a copy that another
   expect([await setUp(second), await setUpQueue()]).toEqual(['reused', 'reused']);
   [second, queue].forEach(expectOwnPath);
 });
+
+test.for(['a task', 'the queue'])(
+  "the hooks that husky has installed for %s replace the user's copy",
+  async (first) => {
+    const husky =
+      'git config core.hooksPath .husky/_; mkdir -p .husky/_; echo "*" >.husky/_/.gitignore; echo new >.husky/_/h';
+    const { commit, openTask, queue, setUp, step } = await project(husky);
+    commit(`mkdir .husky; touch .husky/pre-commit; ${husky.replace('new', 'old')}`);
+    const [a, b] = [await openTask('a'), await openTask('b')];
+    await makeClean(queue, bash(a.path, 'git rev-parse HEAD'));
+    expect(read(b.path, '.husky/_/h')).toBe('old\n');
+    const results: string[] = [];
+    for (const checkout of first === 'a task' ? [a, queue, b] : [queue, a, b]) {
+      const environment = withGitWrapper(step.environment, checkout);
+      results.push(await guardSharedState(checkout, 'command', () => setUp(checkout, { environment })));
+      expect([read(checkout.path, '.husky/_/h'), readHuskySetting(checkout)]).toEqual(['new\n', expect.any(String)]);
+    }
+    expect(results).toEqual(['ran', 'reused', 'reused']);
+  },
+);
 
 test('when the running setup is stopped, one of those that wait takes over', async () => {
   const { openTask, setUp, step } = await project('if mkdir ~/first; then echo started; sleep 60; fi');
