@@ -156,7 +156,7 @@ function listQuotedItems({ criteria, findings, items, tasks }: TesterBrief): rea
 function changeParagraphs({ carried = [], changed = [] }: TesterBrief): readonly string[] {
   if (carried.length === 0) return [];
   const duty =
-    'The earlier verdicts on the other criteria still hold, so do not try those again. Judge only the criteria listed above, if there are any, answer the findings, and examine the changes to the files below. Whatever they have broken, also of another item, is a finding.';
+    'The earlier verdicts on the other criteria still hold, so do not try those again. Judge only the criteria listed above, answer the findings, and examine the changes to the files below. Whatever they have broken, also of another item, is a finding.';
   return [`${duty}\n${asBlock('changed files', changed.map(asPath).join('\n'), { maxChars: MAX_LIST_CHARS })}`];
 }
 

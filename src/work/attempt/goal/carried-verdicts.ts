@@ -108,7 +108,9 @@ export function decideScope(facts: ScopeFacts): TesterScope {
     share.findings.some((one) => isNewConcern(one, { since, work })) ||
     share.earlier.flatMap(unbuiltParts).length > 0 ||
     (share.hasRemainder && uncovered.length > 0);
-  return { carried, changed: difference.paths.filter((path) => !isOfOthers(path)), needsAgent };
+  const changed = difference.paths.filter((path) => !isOfOthers(path));
+  // A tester that is called always has a criterion to try, because a program may rely on that.
+  return { carried: needsAgent && asked.length === 0 ? carried.slice(1) : carried, changed, needsAgent };
 }
 
 /** The verdicts of a report, each with the commit on which it was reached. */

@@ -22,8 +22,8 @@ const suspected = finding({ state: { is: 'suspected', role: 'reviewer' } });
 const UNMET = { a: { status: 'unmet' } };
 
 /**
- * What a tester of the items `a` to `d` is asked after a change of `paths`: the ids of criteria, `agent` if it has only findings
- * or code to look at, or nothing. The task of `c` has groundwork, and `d` changes only a document.
+ * What a tester of the items `a` to `d` is asked after a change of `paths`: the ids of criteria.
+ * The task of `c` has groundwork, and `d` changes only a document.
  */
 function askedAfter({ paths = [], verdicts = {}, items = {}, tasks = [], plain = [], ...more }): string {
   const ids = ['a', 'b', 'c', 'd'];
@@ -52,10 +52,13 @@ function askedAfter({ paths = [], verdicts = {}, items = {}, tasks = [], plain =
     },
   });
   const asked = criteria.flatMap(({ id }) => (carried.some((one) => one.id === id) ? [] : id)).join(' ');
-  return asked || (needsAgent ? 'agent' : '');
+  expect(needsAgent).toBe(asked !== '');
+  return asked;
 }
 
 const ALL = 'a b c d';
+/** What a tester is asked if it is called only for findings or new code. */
+const FIRST = 'a';
 /** The task `late` was planned from the start, and has merged since the report. */
 const early = (item: object) => ({
   tasks: [task('late', { finishedIndex: 70 })],
@@ -73,7 +76,7 @@ test.each([
   { why: 'a note, for a criterion that is no item', paths: ['CHANGELOG.md'], plain: ['p'], asked: 'p' },
   { why: 'a change of a manifest', paths: ['go.mod'], difference: { settings: ['go.mod'] }, asked: ALL },
   { why: 'a commit of the user elsewhere', paths: ['mine.js'], asked: '' },
-  { why: 'new source of the run that no item has', paths: ['other.js'], asked: 'agent' },
+  { why: 'new source of the run that no item has', paths: ['other.js'], asked: FIRST },
   { why: 'such source, for a further tester', paths: ['other.js'], share: { hasRemainder: false }, asked: '' },
   { why: 'an edit of a criterion', verdicts: { b: { text: 'former' } }, asked: 'b' },
   {
@@ -98,9 +101,9 @@ test.each([
   { why: 'an unmet verdict, and a task that has changed nothing', verdicts: UNMET, tasks: [later('fix')], asked: 'a' },
   { why: 'a blocked verdict', verdicts: { a: { status: 'blocked' } }, asked: 'a' },
   { why: 'damage', verdicts: { a: { status: 'unmet', damage: ['Lost.'] } }, asked: 'a' },
-  { why: 'an unbuilt part', unbuilt: [{ id: 'unbuilt 1', status: 'unmet', isUnbuilt: true }], asked: 'agent' },
+  { why: 'an unbuilt part', unbuilt: [{ id: 'unbuilt 1', status: 'unmet', isUnbuilt: true }], asked: FIRST },
   { why: 'a defect, and the same tree', share: { findings: [finding()] }, asked: '' },
-  { why: 'a defect, and a test', paths: ['a.test.js'], share: { findings: [finding()] }, asked: 'agent' },
+  { why: 'a defect, and a test', paths: ['a.test.js'], share: { findings: [finding()] }, asked: FIRST },
   {
     why: 'a defect of an item, and a test',
     ...{ paths: ['a.test.js'], share: { findings: [finding({ about: { items: ['b'] } })] }, asked: 'b' },
@@ -113,11 +116,11 @@ test.each([
   },
   {
     why: 'a defect that only a second pass has seen',
-    ...{ share: { findings: [finding({ state: { is: 'reproduced', role: 'second-pass' } })] }, asked: 'agent' },
+    ...{ share: { findings: [finding({ state: { is: 'reproduced', role: 'second-pass' } })] }, asked: FIRST },
   },
   ...[
     { why: 'a concern that the earlier tester has left open', index: 40, asked: '' },
-    { why: 'a new concern', index: 60, asked: 'agent' },
+    { why: 'a new concern', index: 60, asked: FIRST },
   ].map(({ index, ...row }) => ({
     ...row,
     tasks: [task('x', { findingReports: [{ id: 'x#1', index }] })],

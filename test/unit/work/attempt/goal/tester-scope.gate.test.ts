@@ -77,6 +77,9 @@ test('a manifest or a message of the user has everything tried again', async () 
 test('new source outside the items is examined, and its tester can refute a carried verdict', async () => {
   const { check, readGoal, work } = await checkedRun();
   await work('fix', { 'common.js': '' });
-  expect(await check(['a'])).toMatchObject({ criteria: '', 'changed files': expect.stringContaining('common.js') });
-  expect((await readGoal()).items.map(({ state }) => state)).toEqual(['unmet', 'done']);
+  expect(await check(['b'])).toMatchObject({
+    criteria: '- a: a',
+    'changed files': expect.stringContaining('common.js'),
+  });
+  expect((await readGoal()).items.map(({ state }) => state)).toEqual(['done', 'unmet']);
 });
