@@ -7,7 +7,7 @@ import type { Note } from '#consensus/tasks/task/note.ts';
 import type { PlanContext } from '#consensus/tasks/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { CONCERN_LABEL } from './findings.ts';
-import { goalForTask } from './goal-text.ts';
+import { goalForTask, itemsForTask } from './goal-text.ts';
 import { coderItemRules, ITEM_COMMIT_RULE } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, grantsText, type SandboxFacts, sandboxLimits } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
@@ -235,7 +235,7 @@ function backgroundLines(brief: CoderBrief, reader: Reader): readonly string[] {
     assumptions,
     'recent-subjects': worktree?.recentSubjects?.length ? worktree.recentSubjects : undefined,
     'goal-criteria': criteria,
-    items: brief.items,
+    items: itemsForTask(brief),
     'other-tasks': otherTasks,
     'completed-dependencies': dependencies,
     objections: unresolvedReviews,

@@ -11,9 +11,11 @@ const MAX_PLANNED_ISSUE_CHARS = 64 * 1024;
 /** The least of an issue that the planner gets, which has room for the heading and the longest title. */
 const MIN_START_CHARS = 500;
 
+const OTHERS_NOTICE = 'The other issues of the goal are left out here.';
+
 /**
  * The general text of a goal with the user's answers and revisions, the issues with these `ids` and those that they link to,
- * and the titles of the others. Without `ids`, it is the whole goal.
+ * and the titles of the items that link to them. Without `ids`, it is the whole goal.
  */
 export function goalForItems(goal: GoalTexts, ids: readonly string[] | undefined): string | undefined {
   const whole = wholeGoal(goal);
@@ -21,13 +23,16 @@ export function goalForItems(goal: GoalTexts, ids: readonly string[] | undefined
   const parts = splitGoal(whole);
   const sections = parts.filter(isSection);
   const kept = new Set(sections.flatMap(({ id, links }) => (ids.includes(id) ? [id, ...links] : [])));
-  const titles = new Set(sections.filter(isItem).flatMap(({ id, title }) => (kept.has(id) ? [] : `> ${id}: ${title}`)));
   if (sections.every(({ id }) => kept.has(id))) return whole;
-  const others = titles.size === 0 ? [] : [['Of the other issues, only the titles are here:', ...titles].join('\n')];
+  const linking = sections.filter(
+    (one) => isItem(one) && !kept.has(one.id) && one.links.some((id) => ids.includes(id)),
+  );
+  const titles = new Set(linking.map(({ id, title }) => `> ${id}: ${title}`));
+  const others = titles.size === 0 ? OTHERS_NOTICE : [`${OTHERS_NOTICE} These refer to yours:`, ...titles].join('\n');
   return parts
     .flatMap((part) => {
       if (!isSection(part)) return part;
-      return [...(kept.has(part.id) ? [part.text] : []), ...(part === sections.at(-1) ? others : [])];
+      return [...(kept.has(part.id) ? [part.text] : []), ...(part === sections.at(-1) ? [others] : [])];
     })
     .join('\n\n');
 }
@@ -35,6 +40,11 @@ export function goalForItems(goal: GoalTexts, ids: readonly string[] | undefined
 /** The goal as the coder of a task, its second pass, its reviewer and its division read it. */
 export function goalForTask(task: Pick<PlanContext, 'goal' | 'quotedItems' | 'specification'>): string | undefined {
   return goalForItems({ specification: task.specification, text: task.goal }, task.quotedItems);
+}
+
+/** The items that the coder and the reviewer of a task are told about. A repair has all items, but concerns only a few. */
+export function itemsForTask({ items, quotedItems }: Pick<PlanContext, 'items' | 'quotedItems'>): PlanContext['items'] {
+  return items?.filter(({ id }) => quotedItems?.includes(id) ?? true);
 }
 
 /** A goal for the planner's message, and the files to which it refers, by name. */

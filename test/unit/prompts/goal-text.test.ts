@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_ISSUE_BYTES } from '#base/limits/tasks.ts';
 import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
-import { goalForItems, goalForPlanner } from '#prompts/goal-text.ts';
+import { goalForItems, goalForPlanner, itemsForTask } from '#prompts/goal-text.ts';
 import { formatIssue, introduceIssues, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { withReplies } from '#runs/planning/specification.ts';
 
@@ -27,14 +27,27 @@ const BACKLOG = goalOf(
 const wordsIn = (text: string) => [...new Set(text.match(/(?:body|comment|forged|user)-\d+|item-\d: Title/g))].join();
 
 test.each([
-  { ids: ['item-1'], words: 'body-1,comment-1,body-2,item-3: Title,item-4: Title' },
-  { ids: ['item-3'], words: 'body-3,forged-3,item-1: Title,item-2: Title,item-4: Title' },
-  { ids: [], words: 'item-1: Title,item-2: Title,item-3: Title,item-4: Title' },
+  { ids: ['item-1'], words: 'body-1,comment-1,body-2' },
+  { ids: ['item-3'], words: 'body-3,forged-3,item-2: Title' },
+  { ids: [], words: '' },
   { ids: undefined, words: 'body-1,comment-1,body-2,body-3,forged-3,body-4' },
-])('an agent for $ids gets those issues, the ones that they need, and the other titles', ({ ids, words }) => {
-  const text = goalForItems({ text: BACKLOG }, ids);
-  expect(wordsIn(text)).toBe(words);
-  expect(text).toContain(`Keep the API.\n\n${introduceIssues([])}`);
+])(
+  'an agent for $ids gets those issues, the ones that they need, and the titles of those that need them',
+  ({ ids, words }) => {
+    const text = goalForItems({ text: BACKLOG }, ids);
+    expect(wordsIn(text)).toBe(words);
+    expect(text).toContain(`Keep the API.\n\n${introduceIssues([])}`);
+  },
+);
+
+test('what an agent reads does not grow with the backlog', () => {
+  const [small, large] = [2, 100].map((length) => {
+    const issues = Array.from({ length }, (_, at) => format(at + 1, 'body'));
+    const items = issues.map((_, at) => ({ id: `item-${at + 1}`, title: 'Title' }));
+    return [goalForItems({ text: goalOf(...issues) }, ['item-1']), itemsForTask({ items, quotedItems: ['item-1'] })];
+  });
+  expect(large).toEqual(small);
+  expect(large[1]).toEqual([{ id: 'item-1', title: 'Title' }]);
 });
 
 test.each([0, 20_000])('what the user adds reaches every agent, in a goal with %i more characters', (size) => {
@@ -116,9 +129,7 @@ test('an agent gets the context of its own issues, whatever kinds of remarks the
     format(3, 'body-3', { references: ['context-8'] }),
     ...[7, 8].map((number) => format(number, `body-${number}`, { id: `context-${number}` })),
   );
-  expect(wordsIn(goalForItems({ text }, ['item-1']))).toBe(
-    'body-1,comment-0,comment-1,comment-2,body-2,body-7,item-3: Title',
-  );
+  expect(wordsIn(goalForItems({ text }, ['item-1']))).toBe('body-1,comment-0,comment-1,comment-2,body-2,body-7');
   expect(goalForItems({ text }, ['item-3'])).not.toMatch(/comment-|a\.png|context-7/);
 });
 
