@@ -16,6 +16,7 @@ import {
 import { runFolders } from '#swarm/data-dir/discovery.ts';
 import { hasLostHost, keyOfRun } from '#swarm/data-dir/run-folder.ts';
 import { interruptionLine } from '#views/interruption.ts';
+import { WORK_VARIABLE } from '#work/executors/port.ts';
 import {
   changesLine,
   coordinatorLine,
@@ -45,6 +46,8 @@ export async function onSessionStart(input: HookInput, started: Session): Promis
     forgetSession(session.folder);
     await tolerate(() => holdOwnEntries(input, session, claimantIn(session, input)));
   }
+  // An agent that a worker has started in a worktree claims no tasks, reserves no files, and has no user to tell.
+  if (environment[WORK_VARIABLE] !== undefined && environment.RAFT_SLOT !== undefined) return NOTHING;
   const notices = runFolders(session.project)
     .filter(hasLostHost)
     .map((folder) => `Tell the user: ${interruptionLine({ id: keyOfRun(folder) })}.`);

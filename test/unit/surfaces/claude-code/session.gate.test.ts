@@ -43,6 +43,16 @@ function contextOf(said: unknown): string {
 }
 
 describe('a session that starts', () => {
+  test.each([
+    { why: 'an agent in a worktree is not', variables: { RAFT_MANAGER_WORK: 'w', RAFT_SLOT: '1' }, isTold: false },
+    { why: 'one that shares its directory is', variables: { RAFT_MANAGER_WORK: 'w' }, isTold: true },
+  ])('$why told about the swarm', async ({ isTold, variables }) => {
+    const play = openPlayground();
+    await startSwarm(play);
+    Object.assign(play.environment, variables);
+    expect((await play.hook(START)).said !== undefined).toBe(isTold);
+  });
+
   test('receives its name, the coordinator, what it holds, and what is reserved', async () => {
     const play = openPlayground();
     const swarm = await startSwarm(play);
