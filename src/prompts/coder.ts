@@ -176,7 +176,7 @@ function resultRules(
     `Only after you are told of a merge conflict: to report which version of a path you keep, ${how.keep}.`,
   ];
   if (secondPass) {
-    const message = `The author's commit message stays, so give none. Only if a user or a git hook asks for another, ${how.commit}.`;
+    const message = `The author's commit message stays, so give none. Only if a user or a git hook asks for another, ${how.commit}, and keep the trailers of the author's.`;
     return [...rules, ...passResultRules(present({ isStructured })), ...aboutChanges, message];
   }
   return [

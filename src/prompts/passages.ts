@@ -119,6 +119,10 @@ export const CONTINUE_CALL =
 /** The instruction on the format of the answer, for a client with structured output. */
 export const STRUCTURED_FORMAT = 'Give your answer as structured output.';
 
+/** Follows the name and the duration of a slow command. */
+export const SLOW_COMMAND_ADVICE =
+  'If it runs tests, select only those that concern your work from now on, and leave the verification command to the merge queue. Other agents need the same cores, so do not run several suites at once.';
+
 /** Tells a planner that tasks may update outdated tests. Otherwise it designs around the old behavior. */
 export const OUTDATED_TESTS =
   'Updating tests that the goal outdates is allowed: tell the task to do that and to explain why, and do not plan around such tests.';

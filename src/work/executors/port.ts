@@ -120,6 +120,8 @@ export interface Execution extends TaskFacts {
   readonly run: string | undefined;
   /** Turns off structured output, because an earlier call has ended with `hookFeedback`. */
   readonly isUnstructured?: true;
+  /** A second pass will take over the work, so no review and no failure in the merge queue continues this conversation. */
+  readonly isBeforePass?: boolean;
   /** The messages that users send during this call. Absent for a consultation. */
   readonly inbox?: Inbox;
   readonly agent: AgentDefinition;

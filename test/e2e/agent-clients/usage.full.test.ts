@@ -6,6 +6,7 @@ import { acpClient } from '#work/executors/agent-cli/acp/client.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import type { Execution } from '#work/executors/port.ts';
+import { writeFiles } from '../../support/executors/agent-cli/files.ts';
 import { executionOf, MemoryCheckpoint } from '../../support/executors/execution.ts';
 import { ownFolder } from '../../support/shell/playground.ts';
 import { CLAUDE_ACP, CODEX_ACP, COPILOT, installAgent } from './acp-agents.ts';
@@ -107,3 +108,28 @@ test.each([COPILOT, CODEX_ACP])('$command reports all requests of a call that ti
   expect({ outcome, usage }).toMatchObject({ outcome: 'timed-out', usage: { partialCalls: 1 } });
   expect(usage?.inputTokens).toBeGreaterThanOrEqual(200);
 });
+
+test.each([
+  { why: 'an author before a second pass', isBeforePass: true, ttl: undefined },
+  { why: 'a coder that waits for the merge queue', isBeforePass: false, ttl: '1h' },
+])(
+  'on a subscription, $why has the cache lifetime $ttl, and only the skills of the project',
+  async ({ isBeforePass, ttl }) => {
+    const configure: Client['configure'] = (...place) => ({
+      ...CLAUDE.configure(...place),
+      ANTHROPIC_API_KEY: '',
+      CLAUDE_CODE_OAUTH_TOKEN: 'made-up',
+    });
+    const { api, execute } = await setUp({ ...CLAUDE, configure }, [DONE]);
+    const cwd = ownFolder();
+    writeFiles(cwd, { '.claude/skills/deploy/SKILL.md': '---\ndescription: Deploys the shop\n---\nDeploy.' });
+
+    await execute({ cwd, isBeforePass, worktree: { verify: 'true' } });
+
+    const [request = ''] = api.requests;
+    expect(request).toContain('"cache_control"');
+    expect(/"ttl":"(\w+)"/.exec(request)?.[1]).toBe(ttl);
+    expect(request).toContain('- deploy: Deploys the shop');
+    expect(request).not.toContain('- simplify:');
+  },
+);

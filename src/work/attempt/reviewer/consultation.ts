@@ -75,7 +75,7 @@ export function consult(call: RoleCall): {
     ...(base !== undefined && { checkout: { worktree: checkout, base } }),
     worktree: {
       verify: caller.worktree?.verify,
-      ...present({ root: cwd === checkout.path ? undefined : checkout.path }),
+      ...present({ verifyMs: caller.worktree?.verifyMs, root: cwd === checkout.path ? undefined : checkout.path }),
     },
   };
   const { name, streams } = agent.executor;

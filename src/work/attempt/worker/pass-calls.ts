@@ -35,13 +35,15 @@ export function whyNoPass(spec: TaskSpec, { definition, executor }: AttemptOptio
   return hasShell({ agent: definition }) ? undefined : 'the coder has no shell';
 }
 
-/** The calls of one attempt at a task with `secondPass`. Those of the author pass through unchanged. */
+/** The calls of one attempt at a task with `secondPass`. Those of the author keep their prompts. */
 export class PassCalls {
   readonly #attempt: ActiveAttempt;
   readonly #base: string;
   /** Undefined while the author works, and after a pass has failed. */
   #brief: PassBrief | undefined;
   #hasRun = false;
+  /** Whether the pass is still to begin. */
+  #isAhead = false;
   #search: PassSearch = { findings: [] };
   /** The claims of the author and the pass. The author may have worked on another machine. */
   #items: AgentResult['items'];
@@ -85,6 +87,7 @@ export class PassCalls {
   async #readBrief(): Promise<PassBrief | undefined> {
     const task = await this.#attempt.lease.task();
     const { authorWork, secondPass: pass } = task;
+    this.#isAhead = pass === undefined;
     if (authorWork === undefined || pass === undefined || pass.state === 'not-done') return undefined;
     const isDone = pass.state === 'done';
     if (isDone || pass.hasRunCommand) this.#ranCommand ??= Promise.resolve();
@@ -97,7 +100,10 @@ export class PassCalls {
     return {
       name: executor.name,
       ...present({ streams: executor.streams }),
-      execute: (call) => (this.#brief === undefined ? executor.execute(call) : this.#call(executor, call, this.#brief)),
+      execute: (call) =>
+        this.#brief === undefined
+          ? executor.execute({ ...call, isBeforePass: this.#isAhead })
+          : this.#call(executor, call, this.#brief),
     };
   }
 

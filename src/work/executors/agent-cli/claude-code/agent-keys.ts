@@ -22,6 +22,7 @@ import { checkoutHooks } from './checkout-hooks.ts';
 import { restrictionsSchema } from './checkout-settings.ts';
 import { guardSettings, requireGuardScripts } from './guard-scripts.ts';
 import { lendLocalMemory } from './local-memory.ts';
+import { cacheSettings } from './prompt-cache.ts';
 import { readSettingsLayers, type SettingsLayer, whyNoHooks } from './settings.ts';
 import { findSkills } from './skill-files.ts';
 import { hasSkillTool, skillHook } from './skill-hook.ts';
@@ -73,6 +74,7 @@ export async function agentKeys({
   // The draft of a plan has no `userDirectory`. It must run no hook of a repository that the user has merely cloned.
   const ofCheckout = execution.userDirectory === undefined ? {} : await checkoutHooks(layers, place, environment);
   const ofGuard = guardSettings(agent, place, execution.checkout?.worktree.path);
+  const cache = cacheSettings(execution, layers, environment);
   return {
     args: [
       ...(hasDefinition ? [`--agents=${join(tempDir, DEFINITION_FILE)}`, `--agent=${name}`] : []),
@@ -82,7 +84,9 @@ export async function agentKeys({
       ...offered.files,
       ...(hasDefinition && { [DEFINITION_FILE]: JSON.stringify(agents), [FILTER_FILE]: FILTER_SCRIPT }),
     },
-    settings: [switches.settings, ofGuard, ofCheckout, settingsOf(agent), offered.settings].reduce(mergeSettings),
+    settings: [switches.settings, ofGuard, ofCheckout, cache, settingsOf(agent), offered.settings].reduce(
+      mergeSettings,
+    ),
     hooks,
     notices: [...switches.notices, ...skills.notices],
     preface: skills.text,

@@ -1,7 +1,7 @@
 import { usdOf } from '#consensus/tasks/task/usage.ts';
 import { Denials, hasShell } from '../../permissions/denials.ts';
 import { covers } from '../../permissions/restrictions.ts';
-import type { Wait } from '../../port.ts';
+import type { Execution, Wait } from '../../port.ts';
 import { systemPrompt } from '../../prompt.ts';
 import { EarlierMessages } from '../../results/earlier-messages.ts';
 import {
@@ -27,16 +27,22 @@ import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts'
 import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './placeholders.ts';
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
+import { slowCommandHook, withoutClientNotice } from './slow-commands.ts';
 import { isSteeringOn, Steering, withSteering } from './steering.ts';
 import { mayHaveStopHook, withStopFeedback } from './stop-hooks.ts';
 import { readStoredTotals } from './usage.ts';
 
 /**
- * The variables that turn off the client's memory and git instructions, because a reviewer, planner or tester keeps no
- * notes and makes no commits. No setting removes the client's paragraph about the stash of a worktree.
- * Source: https://code.claude.com/docs/en/env-vars
+ * The variables that turn off the instructions of the client for which a role has no use. A reviewer, planner or tester keeps
+ * no notes, and neither they nor a second pass make commits. No setting removes the client's paragraphs about its sandbox and
+ * about the stash of a worktree. Source: https://code.claude.com/docs/en/env-vars
  */
-const WITHOUT_ADVICE = { CLAUDE_CODE_DISABLE_AUTO_MEMORY: '1', CLAUDE_CODE_DISABLE_GIT_INSTRUCTIONS: '1' };
+function withoutAdvice({ consultation, secondPass }: Execution): Record<string, string> {
+  return {
+    ...(consultation && { CLAUDE_CODE_DISABLE_AUTO_MEMORY: '1' }),
+    ...((consultation ?? secondPass) && { CLAUDE_CODE_DISABLE_GIT_INSTRUCTIONS: '1' }),
+  };
+}
 
 /** Anthropic's Claude Code, run as `claude -p`. */
 export const claudeCode: AgentClient = {
@@ -61,7 +67,11 @@ export const claudeCode: AgentClient = {
     const { placeholders = [], ...added } = await sessionSettings(
       { environment, execution, processEnv, tempDir },
       mode,
-      mergeSettings(keys.settings, ruleSettings({ agent, permissionMode, settings, worktree })),
+      [
+        keys.settings,
+        ruleSettings({ agent, permissionMode, settings, worktree }),
+        hasShell(execution) ? slowCommandHook() : {},
+      ].reduce(mergeSettings),
     );
     const rules = [
       ...(placeholders.length === 0 || execution.consultation ? [] : [PLACEHOLDER_RULE]),
@@ -93,7 +103,12 @@ export const claudeCode: AgentClient = {
         '--include-partial-messages',
         ...added.args,
       ],
-      environment: { ...added.environment, ...foreground.environment, ...(execution.consultation && WITHOUT_ADVICE) },
+      environment: {
+        ...added.environment,
+        ...foreground.environment,
+        ...withoutAdvice(execution),
+        ...withoutClientNotice(environment),
+      },
       hooks: keys.hooks,
       files: { ...added.files, ...keys.files },
       notices: [...notices, ...keys.notices, ...foreground.notices, ...(added.notices ?? [])],

@@ -3,6 +3,8 @@
  * They are the user's own, so nothing is hidden from them, and the client's directory, git and the state stay writable.
  */
 import { dirname } from 'node:path';
+import { ifSystemError, orElse } from '#base/errors/errors.ts';
+import { mkdirSync } from '#base/shell/files.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { PERMISSION_EVENTS } from '#definitions/agents/client-keys.ts';
 import { WRITE_REFUSED } from '../../../sandbox/blocked.ts';
@@ -44,6 +46,8 @@ export function hookSandboxLines({
   const root = worktree.root ?? cwd;
   const base = sandbox ?? confinement.policyIn(root);
   const own = canonical(directoryOf(environment, homeOf(environment)));
+  // The sandbox shows only the entries that the home directory has now, and hooks read the client's transcript.
+  orElse(() => mkdirSync(own, { recursive: true, mode: 0o700 }), ifSystemError);
   const opened = { ...base, masks: [], unreadable: [], writable: [...base.writable, own], unlistable: [dirname(own)] };
   const policy = withGitAndState(opened, root, environment.RAFT_MANAGER_DIR);
   const guard = [systemBash(), '-pc', FAIL_CLOSED, 'bash', ...fileSandboxPrefix(policy, confinement.environment)];

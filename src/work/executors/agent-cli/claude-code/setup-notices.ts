@@ -16,7 +16,7 @@ import { listingNotice } from '../user-setup.ts';
 import { configuredHooks, OWN_PLUGIN, pluginPlaces, pluginServers, readClientState } from './plugins.ts';
 import { readSettingsLayers, type SettingsLayer, whyNoHooks } from './settings.ts';
 import { findSkills } from './skill-files.ts';
-import { allowsUnknownSkills, hasSkillTool, limitOf, type SkillLimit } from './skill-hook.ts';
+import { allowsUnknownSkills, hasSkillTool, limitOf, type SkillLimit, wantsBuiltInSkills } from './skill-hook.ts';
 import { preloadSkills, type SkillSources, whyUnavailable } from './skills.ts';
 
 /** Matches the skills that `init` installs. They are for the user's session. */
@@ -72,7 +72,7 @@ export async function setupNotices(
   return [
     ...preloadSkills(clientValue(agent, 'skills') ?? [], sources).notices,
     ...aboutSkills,
-    ...(hasSkillTool(agent) && allowsUnknownSkills(sources) ? [NO_BUILT_IN_SKILLS] : []),
+    ...(hasSkillTool(agent) && wantsBuiltInSkills(sources) && allowsUnknownSkills(sources) ? [NO_BUILT_IN_SKILLS] : []),
     ...(await subagentNotices(sources)),
     ...(await hookNotices(sources)),
     ...listingNotice(

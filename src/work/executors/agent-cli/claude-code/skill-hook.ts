@@ -80,7 +80,14 @@ export function allowsUnknownSkills({ layers, skills }: SkillSources): boolean {
     .some((rule) => toolOf(rule) === 'Skill' && !names.has(skillIn(rule)));
 }
 
-/** The settings that install the hook, and the file that it reads from `tempDir`. */
+/** Whether the user has asked for the client's built-in skills: in the settings, or by naming one in the agent's `tools`. */
+export function wantsBuiltInSkills({ agent, layers, skills }: SkillSources): boolean {
+  const names = namesOf(skills);
+  const chosen = layers.map(({ content }) => content.disableBundledSkills).find((one) => one !== undefined);
+  return chosen === false || (skillRules(agent) ?? []).some((rule) => !names.has(skillIn(rule)));
+}
+
+/** The settings for skills, which install the hook, and the file that it reads from `tempDir`. */
 export function skillHook(
   sources: SkillSources,
   tempDir: string,
@@ -94,7 +101,11 @@ export function skillHook(
   const refusesUnknown = allowsUnknown || skillRules(agent) !== undefined;
   const otherwise = refusesUnknown ? 'A task cannot load this skill. If the project has its SKILL.md, read that.' : '';
   const answered = answers.flatMap(([name, answer]) => (answer === '' ? [] : `Skill(${name})`));
-  const settings = { disableSkillShellExecution: true };
+  // The list of the built-in skills adds 7 kB to every request, and most are about charts, schedules or the client itself.
+  const settings = {
+    disableSkillShellExecution: true,
+    ...(!wantsBuiltInSkills(sources) && { disableBundledSkills: true }),
+  };
   if (answered.length === 0 && !refusesUnknown) return { settings };
   if (whyNoHooks(environment, layers) !== undefined) {
     return { settings: { ...settings, permissions: { deny: refusesUnknown ? ['Skill'] : answered } } };

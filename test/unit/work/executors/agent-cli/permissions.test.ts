@@ -3,6 +3,7 @@ import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
 import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
+import { slowCommandHook } from '#work/executors/agent-cli/claude-code/slow-commands.ts';
 import type { AgentClient, ClientCommand, Environment } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { readCodexSettings } from '#work/executors/agent-cli/codex/settings.ts';
@@ -377,6 +378,13 @@ describe('restrictions of the main checkout', () => {
       sandbox: { enabled: true, excludedCommands: ['docker'], filesystem: { denyRead: ['~/.ssh', './keys'] } },
       hooks: { Stop: [] },
     };
+    /** The settings of every call. */
+    const own = {
+      disableBundledSkills: true,
+      disableSkillShellExecution: true,
+      promptCacheTtl: '5m',
+      ...slowCommandHook(),
+    };
     async function carried(files: Files): Promise<unknown> {
       const home = ownFolder();
       const { args } = await commandOf(claudeCode, { files: () => files }, home);
@@ -386,7 +394,7 @@ describe('restrictions of the main checkout', () => {
 
     test('gets only restrictions', async () => {
       expect(await carried({ 'main/.claude/settings.json': settings })).toEqual({
-        disableSkillShellExecution: true,
+        ...own,
         permissions: {
           deny: ['Read(./.env)', 'Edit(//tree/a)', 'Edit(//main/a)', 'Edit(//b)'],
           ask: ['Bash(git push *)'],
@@ -414,7 +422,7 @@ describe('restrictions of the main checkout', () => {
         },
       },
     ])('gets nothing if $why', async ({ files }) => {
-      expect(await carried(files)).toEqual({ disableSkillShellExecution: true });
+      expect(await carried(files)).toEqual(own);
     });
   });
 });

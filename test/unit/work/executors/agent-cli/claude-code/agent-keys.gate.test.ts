@@ -269,7 +269,12 @@ test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; notice?: RegEx
   { why: 'one in an ignored directory', files: { ...NESTED, '.gitignore': 'web' } },
   { why: 'a synced skill', files: SYNCED, notice: /only the text.*: `anthropic-skills:a`$/ },
   { why: 'one that is turned off', files: { ...SYNCED, [SETTINGS]: { syncClaudeAiSkills: false } } },
-  { why: 'built-in skills', files: { [SETTINGS]: { permissions: { allow: ['Skill'] } } }, notice: /built-in/ },
+  {
+    why: 'built-in skills',
+    files: { [SETTINGS]: { disableBundledSkills: false, permissions: { allow: ['Skill'] } } },
+    notice: /built-in/,
+  },
+  { why: 'those that no one has asked for', files: { [SETTINGS]: { permissions: { allow: ['Skill'] } } } },
   { why: 'a hook for subagents', files: subagentHook('lint'), notice: /hooks of yours: `SubagentStop`$/ },
   { why: 'the hook of init', files: subagentHook('raft-manager hook') },
   { why: 'a managed server', files: { 'managed-mcp.json': { mcpServers: { db: {} } } }, notice: /`db`$/ },
@@ -278,4 +283,42 @@ test.each<{ why: string; files: Parameters<typeof writeFiles>[1]; notice?: RegEx
   const { environment, execution } = callWith(files, 'tools: Skill');
   execSync('git init --quiet', { cwd: execution.cwd });
   expect((await setupNotices(execution.agent, execution.cwd, environment)).join()).toMatch(notice);
+});
+
+const WANTED = { disableBundledSkills: false };
+
+test.each([
+  { why: 'by default', keys: 'tools: Skill', isListed: false },
+  { why: 'for an agent that names only skills of the project', keys: 'tools: Skill(a)', isListed: false },
+  { why: 'for an agent that names one', keys: ONLY_A, isListed: true },
+  { why: 'if the user asks for them', files: { 'home/.claude/settings.json': WANTED }, isListed: true },
+  {
+    why: 'if the project overrides that',
+    files: { 'home/.claude/settings.json': WANTED, [SETTINGS]: { disableBundledSkills: true } },
+    isListed: false,
+  },
+])('the built-in skills $why', async ({ files, isListed, keys }) => {
+  const { settings } = await agentKeys(callWith({ '.claude/commands/a.md': 'A', ...files }, keys));
+  expect(settings.disableBundledSkills).toBe(isListed ? undefined : true);
+});
+
+const consultation = { rules: [], message: 'Judge.' };
+const [QUICK, SLOW] = [299_000, 300_000].map((verifyMs) => ({ verify: 'make test', verifyMs }));
+
+test.each([
+  { why: 'a planner or a reviewer', call: { consultation, worktree: {} }, ttl: '5m' },
+  { why: 'a tester', call: { consultation, worktree: QUICK }, ttl: '5m' },
+  { why: 'a tester of slow tests', call: { consultation, worktree: SLOW } },
+  { why: 'an author before a second pass', call: { isBeforePass: true, worktree: { verify: 'make' } }, ttl: '5m' },
+  { why: 'one with slow tests', call: { isBeforePass: true, worktree: SLOW } },
+  { why: 'a coder that waits for the merge queue', call: { worktree: QUICK } },
+  { why: 'a coder without tests', ttl: '5m' },
+  { why: 'a user with the setting', files: { 'home/.claude/settings.json': { promptCacheTtl: '1h' } } },
+  { why: 'a user with the variable', variables: { ENABLE_PROMPT_CACHING_1H: '1' } },
+  { why: 'a project with the variable', files: { [SETTINGS]: { env: { ENABLE_PROMPT_CACHING_1H: '1' } } } },
+  { why: 'an agent file with the key', keys: 'experimental: {cacheTtl: 1h}', ttl: '1h' },
+])('the lifetime of the prompt cache for $why', async ({ call, files = {}, keys, ttl, variables }) => {
+  const { environment, execution, ...rest } = callWith(files, keys);
+  const changed = { environment: { ...environment, ...variables }, execution: { ...execution, ...call } };
+  expect((await agentKeys({ ...rest, ...changed })).settings.promptCacheTtl).toBe(ttl);
 });
