@@ -11,7 +11,7 @@ import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from './blocks.ts';
 import { CONCERN_LABEL, findingsBlock } from './findings.ts';
-import { goalForTask } from './goal-text.ts';
+import { goalForTask, itemsForTask } from './goal-text.ts';
 import { claimParagraphs } from './items.ts';
 import { ASSUMPTIONS_NOTICE, baseMessageLines, COMMENTS_NOTICE } from './passages.ts';
 import { repairParagraphs } from './repair-task.ts';
@@ -190,7 +190,7 @@ function contextLines(brief: ReviewBrief): readonly string[] {
   const labelled = {
     task: { title, ...(run === null ? isPlain && { prompt } : { command: run }), directory: spec.directory },
     'criteria-of-that-goal': task.criteria,
-    'items-of-that-goal': task.items,
+    'items-of-that-goal': itemsForTask(task),
     'other-tasks': task.otherTasks,
     'known-concerns': task.dependencies?.flatMap(({ concerns = [] }) => concerns),
     'user-comments': messagesTo(task),

@@ -107,6 +107,7 @@ export function testerMessage(brief: TesterBrief): string {
     goalText && asBlock('goal', goalText),
     asBlock('criteria', brief.criteria.map(({ id, text }) => `- ${id}: ${text}`).join('\n')),
     ...exemptItemParagraphs(brief.items),
+    ...otherItemParagraphs(brief),
     ...teamParagraphs(brief),
     goal.assumptions.length > 0 &&
       `${ASSUMPTIONS_NOTICE}\n${asBlock('assumptions of the plan', `- ${goal.assumptions.join('\n- ')}`)}`,
@@ -167,11 +168,21 @@ function unrunTestParagraphs({ unrunTests = [] }: TesterBrief): readonly string[
   return lines.length === 0 ? [] : [`${duty}\n${asBlock('tests that did not run', lines.join('\n'))}`];
 }
 
+/** The titles of the items that the result is to have and that the tester does not judge. Empty if there are none. */
+function otherItemParagraphs({ criteria, items }: TesterBrief): readonly string[] {
+  const others = items.filter(({ delivery, id }) => delivery === undefined && !criteria.some((one) => one.id === id));
+  if (others.length === 0) return [];
+  const duty =
+    'These items have criteria that are judged elsewhere. Use their ids to say which one has caused a finding.';
+  return [`${duty}\n${asBlock('other items', others.map(({ id, title }) => `${id}: ${title}`).join('\n'))}`];
+}
+
 /** The paragraphs about the other testers; none if there are no others. */
-function teamParagraphs({ hasRemainder, others, record, shared: findings }: TesterBrief): readonly string[] {
+function teamParagraphs({ hasRemainder, items, others, record, shared: findings }: TesterBrief): readonly string[] {
   if (others.length === 0) return [];
   const shared = findings.filter(({ state }) => state.is === 'suspected').map(({ id }) => id);
-  const areas = others.map(({ area, criteria }) => [`${area}:`, ...criteria.map(({ text }) => text)].join('\n  '));
+  const nameOf = ({ id, text }: Criterion): string => (items.some((item) => item.id === id) ? id : text);
+  const areas = others.map(({ area, criteria }) => [`${area}:`, ...criteria.map(nameOf)].join('\n  '));
   const remainder = hasRemainder
     ? 'You also check every part of the goal that no criterion of any area covers.'
     : 'Another tester checks the parts of the goal that no criterion covers.';

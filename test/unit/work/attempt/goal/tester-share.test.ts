@@ -26,6 +26,19 @@ test('each tester gets its criteria and hears of the others, and the first owns 
   expect(second).not.toMatch(/You also check|c3 holds/);
 });
 
+test('a tester gets the title of each other item once, to attribute its findings', () => {
+  const log = new AreaLog();
+  const [record] = log.testers;
+  const goal = log.run('r').plannedGoal ?? expect.unreachable();
+  const setting = { checkout: '/c', goal, record, tasks: () => [] };
+  const items = goal.criteria.map(({ id, text }) => ({ id, title: text, state: 'done', tasks: [] }));
+
+  const message = testerMessage({ ...setting, ...testerShare(setting), items, tasks: [], commit: 'c', restored: [] });
+
+  expect(message).toMatch(/BEGIN other items.*\nc3: c3 holds.*\nc4: c4 holds.*\nc5: c5 holds.*\n=+ END/);
+  expect(message.match(/c3 holds/g)).toHaveLength(1);
+});
+
 test.each([
   { why: 'no criterion: the first area', covered: [], counts: [1, 0, 0] },
   { why: 'one area: only that', covered: ['c3', 'c4'], counts: [0, 1, 0] },
