@@ -2,6 +2,7 @@
 
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
@@ -14,6 +15,7 @@ import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { withEscapes } from '#prompts/blocks.ts';
 import { correctionMessage } from '#prompts/feedback.ts';
 import { grantsText } from '#prompts/passages.ts';
+import { lastVerifyTime } from '../../checks/verify-time.ts';
 import { findNamedAgents, searchFor } from '../../executors/agent-files/named-agents.ts';
 import { CommandWatch } from '../../executors/calls/command-watch.ts';
 import { withHistoryListener } from '../../executors/history.ts';
@@ -67,6 +69,8 @@ interface Conversation extends RoleAttempt {
   readonly checkout: RoleCheckout;
   readonly commands: CommandWatch;
   readonly sandbox: SandboxPolicy | undefined;
+  /** How long `verify` took when it last passed on this machine. */
+  readonly verifyMs: Millis | undefined;
 }
 
 /** Ends an attempt that has the files of an interrupted call, but whose client no longer has that conversation. */
@@ -129,7 +133,8 @@ async function examine(
     if (failed !== undefined) return failed;
     sandbox = await openSandbox({ ...options, ...agent, temporary: checkout.temporary }, record.spec, path);
     const commands = new CommandWatch(call.inherited?.commands);
-    const conversation = { ...attempt, agent, call, checkout, commands, sandbox: sandbox?.policy };
+    const verifyMs = await lastVerifyTime(checkout.worktree.place, task.worktree);
+    const conversation = { ...attempt, agent, call, checkout, commands, sandbox: sandbox?.policy, verifyMs };
     const question = await questionOf(conversation, setting);
     const message = withRunAttachments(question.message, record, options.machine.runs);
     return await proof.beside(() => ask(conversation, { ...question, message }));
@@ -197,12 +202,12 @@ async function ask(conversation: Conversation, question: RoleQuestion): Promise<
 }
 
 function prepareCall(conversation: Conversation, question: RoleQuestion): ReturnType<typeof consult> {
-  const { agent, call, checkout, commands, host, role, sandbox, task } = conversation;
+  const { agent, call, checkout, commands, host, role, sandbox, task, verifyMs } = conversation;
   const { base, directory, verify } = task.worktree;
   const caller = {
     ...conversation.execution,
     ...present({ sandbox }),
-    worktree: { verify: role.name === 'tester' ? verify : undefined },
+    worktree: { verify: role.name === 'tester' ? verify : undefined, ...present({ verifyMs }) },
     onNewConversation() {
       // A new conversation could take the files of the earlier one for a part of the result.
       if (call.inherited !== undefined) throw new ConversationLost();
