@@ -164,6 +164,11 @@ export function externalError(kind: ErrorKind, message: string, details: Details
   );
 }
 
+/** True for the codes of an `externalError`, of whatever kind. That includes BAD_INPUT that the caller has caused. */
+export function hasExternalCode(error: unknown): error is SwarmError {
+  return hasCode(error, 'BAD_INPUT', 'UNAVAILABLE');
+}
+
 /** `error` with another message, and the same code and kind. */
 export function reworded(error: SwarmError, message: string, details: Details = error.details): SwarmError {
   return new SwarmError(error.code, message, details, error.kind);

@@ -1,7 +1,7 @@
 /** The options of a landing, and the helpers that run one of its steps while this process holds the merge queue. */
 
 import { availableParallelism } from 'node:os';
-import { hasCode, isTransient, messageOf } from '#base/errors/errors.ts';
+import { hasCode, hasExternalCode, isTransient, messageOf } from '#base/errors/errors.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import {
@@ -59,7 +59,7 @@ export function stepOptionsOf(options: LanderOptions): StepOptions {
 export function attempt<T>(options: StepOptions, use: (result: HeldResult) => Promise<T>): Promise<Noted<T | Refusal>> {
   return holding(options, use, (error): Refusal => {
     if (options.signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
-    if (!hasCode(error, 'BAD_INPUT', 'SANDBOX_UNAVAILABLE', 'UNAVAILABLE') && !isTransient(error)) throw error;
+    if (!hasExternalCode(error) && !hasCode(error, 'SANDBOX_UNAVAILABLE') && !isTransient(error)) throw error;
     return errorRefusal(error);
   });
 }
@@ -73,7 +73,7 @@ export function errorRefusal(error: unknown): Refusal {
 export async function syncBranches(options: StepOptions): Promise<readonly string[]> {
   if ((await options.store.queue()) === undefined) return [];
   const lagging = (error: unknown): string[] => {
-    if (!hasCode(error, 'STOPPED', 'BAD_INPUT', 'UNAVAILABLE')) throw error;
+    if (!hasExternalCode(error) && !hasCode(error, 'STOPPED')) throw error;
     const branch = resultBranch(options.run.id);
     return [`${branch} may lack merged work until the run is resumed or landed: ${messageOf(error)}`];
   };

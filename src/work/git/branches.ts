@@ -1,4 +1,4 @@
-import { externalError, hasCode, SwarmError } from '#base/errors/errors.ts';
+import { externalError, hasExternalCode, SwarmError } from '#base/errors/errors.ts';
 import { runGit } from '#base/shell/git.ts';
 import { lockError } from '#base/shell/git-errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
@@ -51,7 +51,7 @@ export async function advanceBranch(
     if (locked !== undefined) throw locked;
     return (await isStale()) ? 'stale' : obstacle;
   } catch (error) {
-    if (hasCode(error, 'BAD_INPUT', 'UNAVAILABLE') && (await isStale())) return 'stale';
+    if (hasExternalCode(error) && (await isStale())) return 'stale';
     throw error;
   }
 }

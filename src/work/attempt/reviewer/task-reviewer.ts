@@ -1,6 +1,6 @@
 /** Reviews the work of one attempt: reuses or obtains a verdict, logs it, and limits the rounds. */
 
-import { hasCode } from '#base/errors/errors.ts';
+import { hasExternalCode } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { isGitRefusal } from '#base/shell/git-errors.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
@@ -155,7 +155,7 @@ export class TaskReviewer implements Reviewer {
       // This wait follows `start-review`, so that the agent's work is not redone if the lease ends during it.
       await this.#options.capacity.acquire('checks');
       missing = await this.#call({ order, task, spent, error: missing?.error }, diff).catch((error: unknown) => {
-        if (signal.aborted || !hasCode(error, 'BAD_INPUT', 'UNAVAILABLE')) throw error;
+        if (signal.aborted || !hasExternalCode(error)) throw error;
         return { error: error.message, isFinal: isGitRefusal(error) };
       });
       if (missing === undefined) return undefined;

@@ -1,7 +1,7 @@
 /** Brings the worktree of a task up to date with the head of the result. */
 
 import { join } from 'node:path';
-import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { hasExternalCode, SwarmError } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import { gitError } from '#base/shell/git-errors.ts';
 import type { Conflict } from '#prompts/feedback.ts';
@@ -75,7 +75,7 @@ export async function catchUpWithHead(
   const combined = await combine(worktree, options);
   await mergeHead(worktree, combined, options).catch(async (error: unknown) => {
     // Git refused before it changed anything. The next `openWorktree` must not discard what was in the way.
-    if (hasCode(error, 'BAD_INPUT', 'UNAVAILABLE') && error.details.exitCode !== undefined) {
+    if (hasExternalCode(error) && error.details.exitCode !== undefined) {
       await changeRecord(record, { isMerging: false });
     }
     throw error;

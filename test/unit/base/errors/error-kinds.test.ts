@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { externalError, ifBadInput, isTransient, reworded, SwarmError } from '#base/errors/errors.ts';
+import {
+  ERROR_KINDS,
+  externalError,
+  hasExternalCode,
+  ifBadInput,
+  isTransient,
+  reworded,
+  SwarmError,
+} from '#base/errors/errors.ts';
 import { statusOf } from '#surfaces/board/http.ts';
 import { EXIT, exitCodeOf } from '#surfaces/cli/exit.ts';
 import { faultOf } from '#surfaces/mcp/tool.ts';
@@ -29,6 +37,11 @@ test.each(['unavailable', 'rate-limit'] as const)('no surface takes an error of 
   const outage = reworded(externalError(kind, 'HTTP 502'), 'cannot land');
   expect([outage.code, exitCodeOf(outage), statusOf(outage)]).toEqual(['UNAVAILABLE', EXIT.unreachable, 503]);
   expect(faultOf(outage).next).not.toContain('Fix the arguments');
+});
+
+test('one predicate covers every failure of another program, and no error of the swarm or bug', () => {
+  expect(ERROR_KINDS.filter((kind) => !hasExternalCode(externalError(kind, 'git failed')))).toEqual([]);
+  expect([new SwarmError('NO_QUORUM', 'no leader'), new TypeError('a bug')].some(hasExternalCode)).toBe(false);
 });
 
 test('a message that names a lock file does not make an error transient', () => {
