@@ -134,15 +134,15 @@ function exemptVerdict(
 
 /** The check without the defects that a planner has since found to be changes of behavior. */
 function describeCheck(
-  { commit, defects: reported = [], tree }: GoalCheck,
+  { commit, defects: reported, tree }: GoalCheck,
   tasks: readonly TaskRecord[],
 ): Pick<GoalCheck, 'commit' | 'defects' | 'tree'> {
   const hasNotes = tasks.some(({ findingReports, spec }) => spec.role?.name === 'planner' && findingReports);
   const notes = (hasNotes ? collectFindings(tasks.map(toJson)) : []).filter(({ kind }) => kind === 'behavior-change');
   const defects = reported
-    .filter(({ summary }) => !notes.some((note) => shortened(note.summary, MAX_LINE_CHARS) === summary))
+    ?.filter(({ summary }) => !notes.some((note) => shortened(note.summary, MAX_LINE_CHARS) === summary))
     .map(({ evidence, summary }) => ({ summary, evidence }));
-  return { commit, tree, ...(defects.length > 0 && { defects }) };
+  return { commit, tree, ...present({ defects }) };
 }
 
 function statusOf(criteria: GoalJson['criteria'], { isJudged }: { readonly isJudged: boolean }): GoalJson['status'] {

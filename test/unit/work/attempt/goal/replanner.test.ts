@@ -61,7 +61,7 @@ test.each([
   const { log, outcome } = noteConsequence({ level });
   log.ok({ kind: 'complete', ...log.held('replan'), result: outcome.result });
   expect(log.findings).toMatchObject([{ kind, state: { is: 'reproduced', role: 'tester' } }]);
-  expect(log.goal.check.defects?.length).toBe(kind === 'defect' ? 1 : undefined);
+  expect(log.goal.check.defects).toHaveLength(kind === 'defect' ? 1 : 0);
   expect([log.goal.status, log.close(), log.land()]).toEqual(['met', 'landing', 'ok']);
 });
 
