@@ -78,6 +78,7 @@ export function goalDoubt(goal: RunJson['goal']): string {
     ({ commits, delivery, state }) => delivery === 'to-take-out' || (state === 'unmet' && commits && !delivery),
   );
   if (unmet.length > 0) return `the result has work on the unmet ${namesText(unmet.map(({ id }) => id))}`;
+  if (goal?.hasDueTests) return 'the tester was turned off before the earlier versions of changed tests had passed';
   if (goal?.check == null) return 'the goal was not checked';
   if (!goal.criteria.every(isPassing)) return 'the goal was not met in its latest check';
   return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;

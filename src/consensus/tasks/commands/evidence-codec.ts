@@ -96,6 +96,12 @@ const check = record<goal.GoalCheck>(
     confirmedConcerns: list(texts),
     severities: list(record<FindingSeverity>({ finding: text, severity: oneOf(...SEVERITIES) })),
     proofs: list(record<ItemProof>({ item: text, outcome: oneOf(...PROOF_OUTCOMES), names: texts })),
+    earlierTests: list(
+      record<goal.CheckedTests>(
+        { task: text, outcome: oneOf('failed', 'passed'), failing: texts },
+        { isUnaccepted: (value) => value === true },
+      ),
+    ),
   },
 );
 
@@ -131,7 +137,7 @@ const earlierTests = record<evidence.EarlierTests>(
     files: list(text),
     failing: list(text),
   },
-  { onlyAdded: truth },
+  { onlyAdded: truth, isUnaccepted: (value) => value === true },
 );
 
 const verification = record<evidence.Verification>(

@@ -146,6 +146,16 @@ const check = z.strictObject({
     .array(z.strictObject({ item: name, outcome: z.enum(PROOF_OUTCOMES), names: firstOf(line) }))
     .max(MAX_ITEMS)
     .exactOptional(),
+  earlierTests: z
+    .array(
+      z.strictObject({
+        task: name,
+        outcome: z.enum(['failed', 'passed']),
+        failing: firstOf(line),
+        isUnaccepted: z.literal(true).exactOptional(),
+      }),
+    )
+    .exactOptional(),
 });
 
 export const pattern = z

@@ -332,6 +332,8 @@ function usesLevel15(command: TaskCommand): boolean {
   if (tasksOf(command).some((spec) => 'sandboxPaths' in spec || spec.role?.isEarly)) return true;
   if ('work' in command && command.work?.checks?.holds?.some(({ kind }) => kind === 'damage')) return true;
   const { check }: Partial<AgentResult> = Object(command).result ?? {};
+  const earlier = 'work' in command ? command.work?.checks?.earlierTests?.outcome : undefined;
+  if (earlier === 'deferred' || earlier === 'reviewed' || check?.earlierTests !== undefined) return true;
   if (check?.terms !== undefined || check?.criteria.some((verdict) => 'triedIn' in verdict)) return true;
   return hasWorktreeKey(command, 'accepts') || damageVerdicts(check).length > 0;
 }

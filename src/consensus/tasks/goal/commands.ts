@@ -12,6 +12,7 @@ import * as tasks from '../task/lifecycle.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
 import { shareOf } from './areas.ts';
+import { recordEarlierTests } from './due-tests.ts';
 import type { RunGoal } from './goal.ts';
 import { proposalErrors, subjectOf } from './proposal.ts';
 import { dismiss, endReferral, referIfDue } from './referral.ts';
@@ -39,6 +40,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
     fail(change, { ...report, kind: 'fail', next: 'retry', reason: clip(error, MAX_LINE_CHARS) });
     return accept({ taskId, fence });
   }
+  recordEarlierTests(change, held.record, result?.check);
   const completed = tasks.complete(change, report);
   const record = state.tasks.get(taskId);
   // `advanceRounds` continues for one of several testers, here and after a failure.
@@ -50,6 +52,7 @@ export function complete(change: Change, command: CommandOf<'complete'>): TaskRe
 
 export function fail(change: Change, command: CommandOf<'fail'>): TaskResult<'fail'> {
   const held = findHeld(change.state, command);
+  if (held.ok) recordEarlierTests(change, held.record, command.result?.check);
   const failed = tasks.fail(change, command);
   const record = change.state.tasks.get(command.taskId);
   if (!held.ok || record === undefined || goalOf(change, record) === undefined) return failed;

@@ -1,5 +1,6 @@
 /** The verdicts that known damage adds to a goal check. They are `unmet`, and take the path of any unmet criterion. */
 
+import type { TaskRecord } from '../task/task.ts';
 import type { Criterion, CriterionVerdict, GoalCheck } from './goal.ts';
 
 /** The criterion that fails for damage which belongs to no item. Its id has a space, which that of a plan's criterion cannot have. */
@@ -11,4 +12,9 @@ export const NO_DAMAGE: Criterion = {
 /** The verdicts of `check` that are unmet because of damage. */
 export function damageVerdicts(check: GoalCheck | undefined): readonly CriterionVerdict[] {
   return check?.criteria.filter(({ damage }) => damage !== undefined) ?? [];
+}
+
+/** The summaries of the damage that users have accepted with the completed ones among `tasks`. */
+export function listAcceptedDamage(tasks: readonly TaskRecord[]): readonly string[] {
+  return tasks.flatMap(({ phase, spec }) => (phase.state === 'completed' && spec.worktree?.accepts) || []);
 }

@@ -1,5 +1,6 @@
 /** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
 
+import type { EarlierTests } from '../task/evidence.ts';
 import type { IssueReading } from './issue-reading.ts';
 import type { ItemJson, ItemOutcome, ItemProof, PlannedItem } from './item.ts';
 import type { FindingSeverity } from './severity.ts';
@@ -124,6 +125,14 @@ export interface GoalCheck {
   readonly severities?: readonly FindingSeverity[];
   /** What the tests of the items prove. raft-manager adds it to the report of a round's first tester. From log level 14. */
   readonly proofs?: readonly ItemProof[];
+  /** The outcome of the earlier tests for each task that has left them to this check, added like `proofs`. From log level 15. */
+  readonly earlierTests?: readonly CheckedTests[];
+}
+
+/** The earlier tests of the task with the bare id `task`, as a goal check has found them. */
+export interface CheckedTests extends Pick<EarlierTests, 'failing' | 'isUnaccepted'> {
+  readonly task: string;
+  readonly outcome: 'failed' | 'passed';
 }
 
 /** A task as the planner of a running run may write it. Ids are bare. The id of an existing task replaces its work. */
@@ -172,6 +181,8 @@ export interface GoalJson {
   readonly acceptedBy: string | null;
   /** Present if a backlog has merged work since its last landing, and all of that was taken out or reverted. */
   readonly isUndone?: true;
+  /** Present if the tester was turned off while merged work had left its earlier tests to the check. Only a user lands that. */
+  readonly hasDueTests?: true;
   /** Present while the run repairs the defects of a result that has met its criteria. */
   readonly isInRepair?: true;
   /** Present if a later run has changed the result, as with a revert. `status` describes the result before that. */
@@ -192,6 +203,11 @@ export function isPassing({
 /** A verdict in one word: the outcome of an item that has one, or else the status. */
 export function verdictWord({ outcome, status }: Pick<GoalJson['criteria'][number], 'outcome' | 'status'>): string {
   return outcome?.is ?? status;
+}
+
+/** Whether a tester checks the result of a run with this goal. */
+export function hasTester(goal: RunGoal | undefined): boolean {
+  return goal?.tester !== undefined && goal.criteria.length > 0;
 }
 
 /** Whether a goal lists separate wishes. */

@@ -10,12 +10,14 @@ import { bareId, qualifiedId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { collectItems, findLatestVerdict, isAnswerAfter } from './collect-items.ts';
 import { damageVerdicts, NO_DAMAGE } from './damage.ts';
+import { listDueTasks } from './due-tests.ts';
 import { isAllUndone } from './folds.ts';
 import {
   type Criterion,
   type GoalCheck,
   type GoalJson,
   hasItems,
+  hasTester,
   isPassing,
   LANDING_SOURCE,
   type RunGoal,
@@ -56,7 +58,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   // Removing the unmet criteria from the task file must not make a dropped check land.
   const isDropped = criteria.every(isPassing) && latestCheck(tasks)?.phase.state === 'cancelled';
   const found = statusOf(criteria, { isJudged: check?.commit === (landedCommit ?? head) && isJudged && !isDropped });
-  const isOff = goal.tester === undefined || goal.criteria.length === 0;
+  const isOff = !hasTester(goal);
   const acceptedBy = isOff ? undefined : whoAccepted(tasks);
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
   return {
@@ -69,6 +71,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check, tasks) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: acceptedBy ?? null,
+    ...(isOff && listDueTasks(tasks.map(toJson), items).length > 0 && { hasDueTests: true }),
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
   };
 }

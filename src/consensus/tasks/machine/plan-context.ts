@@ -6,8 +6,9 @@ import { shortened, withoutMiddle } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '../findings/collect.ts';
 import { bySeverity, type Finding, isDamage, isOpenFinding, needsRepair, readFindingIds } from '../findings/finding.ts';
 import { readFollowUp } from '../goal/collect-items.ts';
+import { mayLeaveTests } from '../goal/due-tests.ts';
 import { listUnlandedCommits, type WorkCommit } from '../goal/folds.ts';
-import { hasItems, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
+import { hasItems, hasTester, LANDING_SOURCE, type PlannedCriterion } from '../goal/goal.ts';
 import { type ItemJson, needsNoWork } from '../goal/item.ts';
 import { listRelatedItems } from '../goal/related-items.ts';
 import { toGoalJson } from '../goal/status.ts';
@@ -58,7 +59,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   const baseMessages = baseMessagesOf(task, machine);
   const items = listRunItems(task, machine);
   const repair = task.replannedFor && repairFor(task, machine);
-  const damage = goal?.tester && goal.criteria.length > 0 ? [] : findingsOfTask(toJson(task)).filter(isDamage);
+  const damage = hasTester(goal) ? [] : findingsOfTask(toJson(task)).filter(isDamage);
   return present({
     baseMessages: baseMessages.length === 0 ? undefined : baseMessages,
     goal: spec.goal,
@@ -75,6 +76,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
     unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
     repair,
     unjudgedDamage: damage.length === 0 ? undefined : damage.map(({ summary }) => summary),
+    mayLeaveTests: mayLeaveTests(task, goal, [...tasks.values()]) || undefined,
     amendable: items && listAmendable(task, { items, machine }),
   });
 }

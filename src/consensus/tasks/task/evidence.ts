@@ -75,6 +75,8 @@ export interface EarlierTests {
   readonly failing: readonly string[];
   /** Whether the task has only added lines to their files. Absent if they have failed at its gate. From log level 7. */
   readonly onlyAdded?: boolean;
+  /** Present if they have failed in a goal check, and no user has accepted that. The next check runs them again. From log level 15. */
+  readonly isUnaccepted?: true;
 }
 
 export const HOLD_KINDS = ['content', 'weakened', 'earlier-tests', 'test-loss', 'review', 'damage'] as const;

@@ -70,11 +70,6 @@ export class Divider {
     return undefined;
   }
 
-  /** Resolves when the division needs the agent no longer, and its cost is counted. */
-  async untilIdle(): Promise<void> {
-    await this.#current?.outcome;
-  }
-
   /** Ends a call that is under way, and waits until its cost is counted. */
   async stop(): Promise<void> {
     const current = this.#current;

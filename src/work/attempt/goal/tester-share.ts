@@ -4,6 +4,7 @@ import { collectFindings } from '#consensus/tasks/findings/collect.ts';
 import { type Finding, isDamage } from '#consensus/tasks/findings/finding.ts';
 import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
 import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
+import { listAcceptedDamage } from '#consensus/tasks/goal/damage.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
 import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
 import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
@@ -49,6 +50,6 @@ export function testerShare(setting: RoleSetting): TesterShare {
   const shared = findings.filter((one) => recipients(one).length > 1);
   const { criteria } = shareOf(record, round, judged);
   const items = collectItems(goal, tasks.map(toJson));
-  const accepted = tasks.flatMap(({ phase, spec }) => (phase.state === 'completed' && spec.worktree?.accepts) || []);
+  const accepted = listAcceptedDamage(tasks);
   return { accepted, criteria, items, findings, earlier, others, hasRemainder: isOwn(round[0]), shared };
 }

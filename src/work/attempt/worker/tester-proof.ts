@@ -1,13 +1,16 @@
-/** Adds the proofs of the items' tests to the attempt of a tester. */
+/** Adds the runs of the whole suite to the attempt of a tester: the earlier tests, and the proofs of the items' tests. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
-import type { ItemProof } from '#consensus/tasks/goal/item.ts';
+import { listAcceptedDamage } from '#consensus/tasks/goal/damage.ts';
 import { roundOf } from '#consensus/tasks/goal/round.ts';
 import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import type { Worktree } from '../../git/place.ts';
 import { endDaemons, hasDaemons } from '../../worktree/isolation/daemons.ts';
+import { runDueTests } from '../goal/earlier-tests.ts';
+import { withEarlierTests } from '../goal/earlier-verdicts.ts';
 import type { RoleSetting } from '../goal/port.ts';
 import { openProofTrial } from '../goal/test-proof.ts';
 import { checkedTaskOf, type OpenedAttempt } from '../open-attempt.ts';
@@ -24,36 +27,40 @@ type Tester = AttemptContext &
 export interface TesterProof {
   /** The first tester of a round gets those of all items, because the others may not know of theirs. */
   readonly unrunTests: readonly UnrunTest[];
-  /** Calls `ask`, and adds the proofs to the check with which it ends. */
+  /** Calls `ask`, and adds the result of the earlier tests and the proofs to the check with which it ends. */
   beside(ask: () => Promise<AttemptOutcome>): Promise<AttemptOutcome>;
 }
 
 const NO_PROOF: TesterProof = { unrunTests: [], beside: (ask) => ask() };
 
-/** Prepares the proofs. There are none for a planner, outside a backlog, or if git fails. */
+/** Prepares the runs, which a planner does not have. There are no proofs outside a backlog, or if git fails. */
 export async function openTesterProof(checkout: Worktree, tester: Tester): Promise<TesterProof> {
   const { commit: head, goal, host, lease, options, record, task } = tester;
   if (task.role !== 'tester') return NO_PROOF;
   const tasks = tester.tasks();
   const isFirst = roundOf(record, tasks)[0].id === record.id;
   const areas = new Map(goal.criteria.map(({ area, id }) => [id, area]));
-  const items = collectItems(goal, tasks.map(toJson)).filter(({ delivery }) => delivery === undefined);
-  if (items.length === 0) return NO_PROOF;
-  const trial = await openProofTrial({
-    ...{ checkout, head, isFirst, items, signal: lease.signal, task: checkedTaskOf(task) },
+  const all = collectItems(goal, tasks.map(toJson));
+  const items = all.filter(({ delivery }) => delivery === undefined);
+  const order = {
+    ...{ checkout, head, signal: lease.signal },
     workspace: mergeSettingsOf(options).openWorkspace(task.worktree.run),
-    onOutput: (text) => host.transcript?.record({ type: 'check', text }),
-  }).catch(ifSwarmError);
+    onOutput: (text: string) => host.transcript?.record({ type: 'check', text }),
+  };
+  const open = () => openProofTrial({ ...order, isFirst, items, task: checkedTaskOf(task) }).catch(ifSwarmError);
+  const trial = items.length === 0 ? undefined : await open();
   lease.signal.throwIfAborted();
-  if (trial === undefined) return NO_PROOF;
+  const { unrunTests = [] } = trial ?? {};
   if (!isFirst)
-    return {
-      ...NO_PROOF,
-      unrunTests: trial.unrunTests.filter(({ item }) => areas.get(item) === record.spec.role?.area),
-    };
+    return { ...NO_PROOF, unrunTests: unrunTests.filter(({ item }) => areas.get(item) === record.spec.role?.area) };
   const beside: TesterProof['beside'] = async (ask) => {
     const stop = new AbortController();
-    const prove = () => trial.prove(AbortSignal.any([lease.signal, stop.signal]));
+    const signal = AbortSignal.any([lease.signal, stop.signal]);
+    // A proof only informs, whereas no verdict counts without the earlier tests.
+    const prove = async () => ({
+      earlier: await runDueTests({ ...order, items: all, signal, tasks }),
+      proofs: trial && ((await trial.prove(signal).catch(ifSwarmError)) ?? []),
+    });
     // The tests would use the tester's server or database.
     const isLater = namesSharedService(record.spec) || (await hasDaemons(checkout));
     const running = isLater ? undefined : prove();
@@ -61,13 +68,14 @@ export async function openTesterProof(checkout: Worktree, tester: Tester): Promi
     try {
       const outcome = await ask();
       if (!('result' in outcome) || outcome.result?.check === undefined) return outcome;
-      const proofs: readonly ItemProof[] =
-        (await (running ?? endDaemons(checkout).then(prove)).catch(ifSwarmError)) ?? [];
-      return { ...outcome, result: { ...outcome.result, check: { ...outcome.result.check, proofs } } };
+      const { earlier, proofs } = await (running ?? endDaemons(checkout).then(prove));
+      const check = { ...outcome.result.check, ...present({ proofs }) };
+      const proven = { ...outcome, result: { ...outcome.result, check } };
+      return earlier === undefined ? proven : withEarlierTests(proven, earlier, listAcceptedDamage(tasks));
     } finally {
       stop.abort();
       await ended;
     }
   };
-  return { unrunTests: trial.unrunTests, beside };
+  return { unrunTests, beside };
 }

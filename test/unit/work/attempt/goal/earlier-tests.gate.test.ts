@@ -1,0 +1,131 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { goalStanding } from '#consensus/tasks/goal/standing.ts';
+import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { read, write } from '../../../../support/worktree/repository.ts';
+import { mergedRun } from '../../../runs/land/merged-run.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+/** Each line of all.golden is a test: a file, and a word that it must have. */
+const VERIFY = `printf x >> "$HOME/runs"; n=0; code=0
+while read name word; do
+  [ -n "$name" ] || continue; n=$((n + 1))
+  grep -q $word $name || { echo "# $name lacks $word"; printf 'not '; code=1; }; echo "ok $n - $name"
+done < all.golden; echo 1..$n; exit $code`;
+
+const FILES = { one: 'old', two: 'old', 'all.golden': 'one old\n\n\ntwo old\n' };
+
+/** A backlog with the items `a` and `b`, each with a task of its own. */
+async function openRun({ files = {}, first = '', hasItems = true, worktree = {} } = {}) {
+  const criteria = ['a', 'b'].map((id) => ({ id, text: id, coveredBy: [id], ...(hasItems && { item: {} }) }));
+  const goal = { criteria, assumptions: [], tester: {} };
+  const run = await mergedRun({
+    ...{ executors: ['exec: agent'], tasks: {}, goal, worktree, verify: first + VERIFY },
+    before: (repository) => void repository.commit({ ...FILES, ...files }),
+  });
+  const specOf = (id: string, more: Partial<WorktreeSpec> = {}): Pick<TaskSpec, 'id'> & Partial<TaskSpec> => {
+    return { id, prompt: id, sandbox: 'off', worktree: { ...run.worktree(), ...more } };
+  };
+  /** Writes files, and has the test `name` expect the word `new`. */
+  const work = (id: string, written: Files, name?: string, more: Partial<WorktreeSpec> = {}) =>
+    run.work(specOf(id, more), ({ consultation, cwd }) => {
+      if (consultation) return { structured: { verdict: 'approve', summary: 'seen', comments: [] } };
+      write(cwd, { ...written, 'all.golden': read(cwd, 'all.golden').replace(`${name} old`, `${name} new`) });
+      return 'DONE';
+    });
+  const check = async (id = 'check') => {
+    await run.work({ ...specOf(id), role: { name: 'tester' } }, () => ({
+      structured: { criteria: criteria.map((one) => ({ id: one.id, status: 'met', evidence: 'Ran it.' })) },
+    }));
+    return (await run.store.run()).goal;
+  };
+  const outcomes = async () =>
+    (await run.store.tasks()).flatMap(({ evidence }) => evidence?.earlierTests?.outcome ?? []).join(' ');
+  return { check, goal, outcomes, run, runs: () => read(run.repository.folder, 'runs').length, work };
+}
+
+const unmetIn = (goal: { criteria: readonly { id: string; status: string }[] }): string =>
+  goal.criteria.flatMap(({ id, status }) => (status === 'met' ? [] : id)).join();
+
+test('the earlier tests of all tasks run once, in the check, and only a user lands the result without that', async () => {
+  const { check, goal, outcomes, run, runs, work } = await openRun({ hasItems: false });
+  await work('a', { one: 'old new' }, 'one');
+  await work('b', { two: 'old new' }, 'two');
+  expect([runs(), await outcomes()]).toEqual([3, 'deferred deferred']);
+  const mayLandWithoutTester = async () => {
+    const { tester: _off, ...untested } = goal;
+    const plan = { ...run.swarm.log.machine.runs.get('r1')?.plan, goal: untested };
+    run.swarm.log.ok({ kind: 'start-run', key: 'r1', name: 'r1', plan });
+    const { mayLand } = goalStanding((await run.store.run()).goal);
+    run.resume();
+    return mayLand;
+  };
+  expect(await mayLandWithoutTester()).toBe(false);
+  expect([(await check()).status, runs(), await outcomes()]).toEqual(['met', 4, 'passed passed']);
+  expect(await mayLandWithoutTester()).toBe(true);
+});
+
+test.each([
+  { why: 'its item', options: {}, unmet: 'b' },
+  { why: 'its item, also with merges', options: { worktree: { history: 'merge' } }, unmet: 'b' },
+  { why: 'a goal without items', options: { hasItems: false }, unmet: 'no damage' },
+])('a failure makes $why unmet, whatever the tester says', async ({ options, unmet }) => {
+  const { check, outcomes, work } = await openRun(options);
+  await work('a', { one: 'old new' }, 'one');
+  await work('b', { two: 'new' }, 'two');
+  const goal = await check();
+  expect([goal.status, unmetIn(goal), await outcomes()]).toEqual(['unmet', unmet, 'passed failed']);
+  expect(goal.criteria.find(({ damage }) => damage)?.evidence).toMatch(/"two".*task b.*only the user.*not ok/s);
+});
+
+test('an accepted edit is expected, and hides no other in its file', async () => {
+  const { check, outcomes, work } = await openRun();
+  await work('a', { one: 'new' }, 'one');
+  await work('b', { two: 'new' }, 'two', { review: { when: 'findings' } });
+  expect([unmetIn(await check()), await outcomes()]).toEqual(['a', 'failed reviewed']);
+});
+
+test('the item that breaks a test is blamed, and not the one that has edited it', async () => {
+  const { check, work } = await openRun();
+  await work('a', { one: 'old new' }, 'one');
+  await work('b', { one: 'new' });
+  expect(unmetIn(await check())).toBe('b');
+});
+
+test("the user's acceptance covers the failure that it names", async () => {
+  const { check, outcomes, run, work } = await openRun();
+  await work('a', { one: 'new' }, 'one');
+  const accepts = (await check()).items[0].damage;
+  await work('b', { two: 'old too' }, undefined, { accepts });
+  await run.swarm.execute({ kind: 'cancel', taskId: 'r1/check', reason: '' });
+  expect([(await check('check-2')).status, await outcomes()]).toEqual(['met', 'failed']);
+});
+
+const IF_EARLIER = 'grep -q new one && grep -q "one old" all.golden &&';
+
+test('a flaky run blames no one', async () => {
+  const { check, work } = await openRun({ first: `${IF_EARLIER} mkdir "$HOME/failed" && exit 1\n` });
+  await work('a', { one: 'old new' }, 'one');
+  expect((await check()).status).toBe('met');
+});
+
+test('a check whose worker stops during the run has no verdict, and the next one runs the tests', async () => {
+  const first = `${IF_EARLIER} mkdir "$HOME/began" && tail -f one\n`;
+  const { check, outcomes, run, work } = await openRun({ first });
+  await work('a', { one: 'new' }, 'one');
+  const checked = check();
+  await expect.poll(() => existsSync(join(run.repository.folder, 'began'))).toBe(true);
+  await run.swarm.stop('agent-1');
+  expect([(await run.store.run()).goal.status, await outcomes()]).toEqual(['unchecked', 'deferred']);
+  await run.swarm.restart('agent-1');
+  expect(unmetIn(await checked)).toBe('a');
+});
+
+test('a failing test of the base that is only edited to pass is found', async () => {
+  const { check, work } = await openRun({ files: { one: 'new' } });
+  await work('a', {}, 'one');
+  expect(unmetIn(await check())).toBe('a');
+});
