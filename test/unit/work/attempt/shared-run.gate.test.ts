@@ -61,11 +61,16 @@ test('work whose earlier tests cannot run on its machine is checked on another, 
   const verify = 'test "$AGENT_ID" != agent-1';
   const swarm = new WorktreeSwarm({ ...SHARED, files: { 'a.test.js': 'a\n' }, verify });
   const rewritesTest: Script = ({ cwd }) => {
-    write(cwd, { 'a.test.js': 'b\n' });
+    // The focused test is a hold, so the earlier tests run before a user decides.
+    write(cwd, { 'a.test.js': "const { test } = require('node:test');\ntest.only('b', () => {});\n" });
     return 'done';
   };
   const { one } = await swarm.work({ one: rewritesTest }, { one: { retries: 0 } });
-  expect(one).toMatchObject({ state: 'completed', verified: true, failures: 0, machine: 'host-agent-2' });
+  expect(one).toMatchObject({
+    failures: 0,
+    machine: 'host-agent-2',
+    evidence: { earlierTests: { outcome: 'passed' } },
+  });
   expect(swarm.told.get('one')).toEqual([undefined]);
   expect(swarm.log.machine.queues.get('r1')?.notices[0]).toMatch(/^on host-agent-1, the base fails: /);
 });

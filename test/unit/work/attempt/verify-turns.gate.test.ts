@@ -24,7 +24,8 @@ test('a task and a batch say that they wait for their turn, and the batch goes f
     await expect.poll(() => machine.queues.get('r1')?.verified).toBe(true);
     release = await takeVerifySeat(1, { onWait: () => undefined });
     write(swarm.repository.folder, { runs: '' });
-    write(cwd, { 'a.golden': '2' });
+    // The focused test is a hold, so the earlier tests run before a user decides.
+    write(cwd, { 'a.golden': '2', 'a.test.js': "const { test } = require('node:test');\ntest.only('a', () => {});\n" });
     return 'done';
   };
   const b: Script = async ({ cwd }) => {
@@ -35,7 +36,9 @@ test('a task and a batch say that they wait for their turn, and the batch goes f
   const working = swarm.work({ a, b });
   await expect.poll(() => waitOf('b')).toBe('verifying');
   release?.();
-  expect(await working).toMatchObject({ a: { state: 'completed' }, b: { state: 'completed' } });
+  expect(await working).toMatchObject({ a: { state: 'parked' }, b: { state: 'completed' } });
+  await swarm.execute({ kind: 'approve', taskId: 'a', by: 'user' });
+  expect((await swarm.settled()).a?.state).toBe('completed');
   expect(read(join(swarm.repository.folder, 'runs'))).toBe('bab');
   expect(reasons).toEqual(['', '', '', '']);
 });

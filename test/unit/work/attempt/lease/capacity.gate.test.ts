@@ -8,7 +8,11 @@ import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 
 const PLAN = { files: { 'a.test.js': 'old\n', state: 'good' }, verify: 'grep good state' };
 
-test('the only agent starts the next task while work is verified, and a further round waits for it', async () => {
+/** The focused test is a hold, so the earlier tests run before the work is queued. */
+const FAILING = { 'a.test.js': "const { test } = require('node:test');\ntest.only('new', () => {});\n", state: 'bad' };
+const PASSING = { 'a.test.js': 'new\n', state: 'good' };
+
+test('the only agent starts the next task during the earlier tests, and a further round waits for it', async () => {
   const swarm = new WorktreeSwarm(PLAN);
   const reports = new EventEmitter();
   const requested = once(reports, 'round');
@@ -18,7 +22,7 @@ test('the only agent starts the next task while work is verified, and a further 
     a: ({ cwd }, round) => {
       loads.push(swarm.log.machine.loadOf('agent-1'));
       expect(swarm.log.task('a').capacity?.isAwaited).toBeUndefined();
-      write(cwd, { 'a.test.js': 'new\n', state: round === 1 ? 'bad' : 'good' });
+      write(cwd, round === 1 ? FAILING : PASSING);
       return 'done';
     },
     b: async ({ cwd }) => {
@@ -46,7 +50,7 @@ test.each([
   const swarm = new WorktreeSwarm(PLAN);
   const { a, b } = await swarm.work({
     a({ cwd }, round) {
-      write(cwd, { 'a.test.js': 'new\n', state: round === 1 ? 'bad' : 'good' });
+      write(cwd, round === 1 ? FAILING : PASSING);
       return 'done';
     },
     async b({ cwd }) {
