@@ -1,13 +1,13 @@
 /** Finds what a run of `setup` has written, and whether a copy of that can replace another run. */
 import { constants, existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { settleStamps } from '#base/shell/file-stamps.ts';
 import { isWithin } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { wrapperDirectory } from '../../git/wrapper-path.ts';
-import { canonical } from '../../sandbox/paths.ts';
+import { canonical, entriesIn } from '../../sandbox/paths.ts';
 import { hasDaemons } from '../isolation/daemons.ts';
 import { compareStamps, type Stamps, stampTrees } from './file-trees.ts';
 import { HUSKY_PATH, readHuskySetting, settingsFile } from './husky.ts';
@@ -22,6 +22,8 @@ export interface Output {
   readonly marked: readonly string[];
   /** True if the output contains the path of its checkout where it cannot be replaced. */
   readonly isPathBound: boolean;
+  /** True if the run's directory has more than checkouts, such as a dependency that the command has linked there. */
+  readonly isRunBound: boolean;
   /** See `readHuskySetting`. */
   readonly gitSetting?: string | undefined;
 }
@@ -103,7 +105,16 @@ async function inspectFiles(
     if (found === 'fixed') isPathBound = true;
     await pauses.take();
   }
-  return { ...output, bytes, isPathBound, marked };
+  return { ...output, bytes, isPathBound, isRunBound: hasNeighbour(worktree), marked };
+}
+
+/** Whether anything beside the worktree is neither a checkout, nor one that is being created or removed. */
+function hasNeighbour({ path }: Worktree): boolean {
+  return entriesIn(dirname(path)).some((entry) => {
+    if (!entry.isDirectory()) return true;
+    const content = entry.name.includes('=') ? [] : entriesIn(join(dirname(path), entry.name));
+    return content.length > 0 && !content.some((one) => one.name === '.git' && one.isFile());
+  });
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Decides between restoring the output of `setup`, waiting for another checkout's, and running the command. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { messageOf } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { type Timeline, timed } from '#base/state/timeline.ts';
@@ -42,7 +42,7 @@ interface Request {
   readonly bounds: Readonly<Record<Bound, string>>;
 }
 
-type Bound = 'commit-bound' | 'path-bound';
+type Bound = 'commit-bound' | 'run-bound' | 'path-bound';
 
 /** The place in the store for the output of one checkout. */
 interface Location {
@@ -104,7 +104,8 @@ async function prepare(worktree: Worktree, step: ReusableStep): Promise<Request 
   // A script may have an effect that nothing shows, so it runs wherever `verify` decides what lands.
   const isDecisive = /merge\d*\+$/.test(worktree.record) && storeUserOf(worktree.place) !== TRIALS;
   const commit = await commitDigest(worktree, step);
-  const bounds = { 'commit-bound': commit, 'path-bound': `${worktree.slot}:${worktree.path}` };
+  const { path, slot } = worktree;
+  const bounds = { 'commit-bound': commit, 'run-bound': dirname(path), 'path-bound': `${slot}:${path}` };
   return { worktree, step, bounds, mayRestore: !isFresh && !(isDecisive && isScript(step)) };
 }
 
@@ -126,8 +127,8 @@ async function locate(request: Request, location: Location): Promise<Location> {
   }
   if (entry.kind === 'commit-bound' || (entry.kind === 'stored' && entry.readsMore && step.isExact))
     return locate(request, narrowed(request, location, 'commit-bound'));
-  if (entry.kind === 'path-bound' && hasRecurringPath(worktree))
-    return locate(request, narrowed(request, location, 'path-bound'));
+  if (entry.kind === 'run-bound' || (entry.kind === 'path-bound' && hasRecurringPath(worktree)))
+    return locate(request, narrowed(request, location, entry.kind));
   return { ...location, entry };
 }
 
@@ -191,6 +192,7 @@ async function saveNarrowly(
   const otherInput = isInferred ? reads?.findOtherInput(output.stamps.keys()) : undefined;
   if (otherInput !== undefined) step.onNotReusable?.(`${otherInput}; list its inputs in setupInputs`, 'other commits');
   if (step.lacksInputs || otherInput !== undefined) await bind('commit-bound');
+  if (output.isRunBound) await bind('run-bound');
   if (output.isPathBound) await bind('path-bound');
   if (output.isPathBound && !hasRecurringPath(worktree)) return;
   const readsMore = !isInferred && !target.bounds.includes('commit-bound') && reads?.otherFiles()?.length !== 0;

@@ -35,7 +35,7 @@ export async function readSetupState(worktree: Worktree, step: SetupStep): Promi
     if (step.inputs !== undefined) return digest !== undefined;
     // An install script may read more than was inferred, in which case the store has bound its output to a commit.
     const entry = key === undefined ? undefined : await readEntry(worktree, key);
-    return entry?.kind === 'stored' || entry?.kind === 'path-bound';
+    return entry !== undefined && !['commit-bound', 'declined', 'failed'].includes(entry.kind);
   };
   return {
     key,

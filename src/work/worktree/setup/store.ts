@@ -44,8 +44,8 @@ const entrySchema = z.discriminatedUnion('kind', [
     /** True if the command may have read tracked files that its `setupInputs` lack. */
     readsMore: z.boolean().default(true),
   }),
-  // The output is under a narrower key, which has the path or the commit of a checkout.
-  z.object({ kind: z.enum(['path-bound', 'commit-bound']) }),
+  // The output is under a narrower key, which has the commit, the run or the path of a checkout.
+  z.object({ kind: z.enum(['commit-bound', 'run-bound', 'path-bound']) }),
   // The last run has stored nothing, so checkouts do not wait for each other.
   z.object({ kind: z.literal('failed') }),
   z.object({ kind: z.literal('declined'), reason: z.string() }),

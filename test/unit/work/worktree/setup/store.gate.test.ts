@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Worktree } from '#work/git/place.ts';
 import { withGitWrapper } from '#work/git/wrapper-path.ts';
@@ -9,6 +9,7 @@ import { uncommittedWork, writtenBy } from '#work/worktree/files/provenance.ts';
 import { endDaemons } from '#work/worktree/isolation/daemons.ts';
 import { makeClean } from '#work/worktree/open/clean-checkout.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
+import { discardTrials, leaveTrialCheckout, withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import { readHuskySetting } from '#work/worktree/setup/husky.ts';
 import { setAsideOutput } from '#work/worktree/setup/store.ts';
 import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
@@ -209,6 +210,44 @@ describe('a script without inputs', () => {
       expect([await setUp(await openTask('a')), await setUp(await openTask('b'))]).toEqual(['ran', 'ran']);
     },
   );
+});
+
+describe('after a trial', () => {
+  async function tried(more?: string) {
+    const run = await project(more);
+    const { place, top } = run.repository;
+    const request = { ...place, commit: run.repository.git('rev-parse', 'HEAD'), run: undefined, warn: expect.fail };
+    const ino = await withDisposablePlace({ ...request, signal: run.step.signal }, async (disposable) => {
+      const checkout = await openCheckout(disposable);
+      await run.setUp(checkout).finally(checkout.release);
+      const stats = statSync(checkout.path);
+      bash(checkout.path, `echo tests >lib/source; touch coverage; ${disguisedEdit(DEP)}`);
+      await leaveTrialCheckout(disposable);
+      return stats.ino;
+    });
+    return { ...run, ino, top };
+  }
+
+  test('a task gets its checkout and its output, without what the tests have done', async () => {
+    const { ino, openTask, setUp } = await tried();
+    const task = await openTask('a');
+    expect([await setUp(task), statSync(task.path).ino]).toEqual(['reused', ino]);
+    expect(bash(task.path, `cat lib/source ${DEP}; ls`)).toBe('v1lib\nlock');
+  });
+
+  test('a setup that links a dependency beside its checkout runs once more, for the run', async () => {
+    const { openTask, setUp, setUpQueue } = await tried('ln -sfn ~ ../units');
+    expect([await setUp(await openTask('a')), await setUpQueue()]).toEqual(['ran', 'reused']);
+  });
+
+  test.for([
+    { why: 'no run starts', end: (top: string) => discardTrials(top) },
+    { why: 'any run is cleaned up', end: (top: string) => cleanWorktrees(top, { run: 'other' }) },
+  ])('nothing is left when $why', async ({ end }) => {
+    const { queue, repository, top } = await tried();
+    await end(top);
+    expect(readdirSync(repository.place.root)).toEqual([basename(dirname(queue.path))]);
+  });
 });
 
 test('the store stays until the last run that uses it is cleaned up', async () => {
