@@ -97,10 +97,7 @@ class Search {
       const known = await this.#close([group]);
       const joined = sets.filter((set) => set.members.some((one) => known.includes(one)));
       const members = [...new Set([...known, ...joined.flatMap((set) => set.members)])];
-      const reasons = [
-        ...joined.flatMap((set) => set.reasons),
-        ...explain(group, 'builds on lines of', known.slice(1)),
-      ];
+      const reasons = [...joined.flatMap((set) => set.reasons), ...explainKnown(group, known.slice(1))];
       sets = [...sets.filter((set) => !joined.includes(set)), { members, reasons }];
     }
     return sets.filter(({ members }) => members.every(({ obstacle, pulls }) => !obstacle && pulls.length === 0));
@@ -122,7 +119,7 @@ class Search {
     const added = members.filter((one) => !neighbours.includes(one));
     const reasons = [
       ...members.flatMap((one) => one.reasons ?? []),
-      ...explain(group, 'builds on lines of', neighbours.slice(1)),
+      ...explainKnown(group, neighbours.slice(1)),
       ...explain(group, 'fails verify without', added),
     ];
     this.#replace(members, { ...joined, reasons, start, trial });
@@ -155,9 +152,10 @@ class Search {
     return found.sort((one, other) => one.rank - other.rank).map(({ group }) => group);
   }
 
-  /** `members`, followed by the groups whose lines they build on. */
+  /** `members`, followed by the groups that they are said to need, and those whose lines they build on. */
   async #close(members: readonly TriedGroup[]): Promise<readonly TriedGroup[]> {
-    const needed = await this.#port.withChangedLines(members.flatMap(({ commits }) => commits));
+    const built = await this.#port.withChangedLines(members.flatMap(({ commits }) => commits));
+    const needed = [...members.flatMap(({ needs }) => needs), ...built];
     const added = this.groups.filter((one) => !members.includes(one) && one.commits.some((id) => needed.includes(id)));
     return added.length === 0 ? members : this.#close([...members, ...added]);
   }
@@ -205,6 +203,13 @@ async function findLeast(
   return passing;
 }
 
+/** Says why `group` is proposed with `others`, which were known without a trial. */
+function explainKnown(group: WorkGroup, others: readonly WorkGroup[]): readonly string[] {
+  const needed = others.filter(({ commits }) => commits.some((id) => group.needs.includes(id)));
+  const rest = others.filter((one) => !needed.includes(one));
+  return [...explain(group, 'needs', needed), ...explain(group, 'builds on lines of', rest)];
+}
+
 function explain(group: WorkGroup, cause: string, others: readonly WorkGroup[]): readonly string[] {
   return others.length === 0 ? [] : [`${nameGroups([group])} ${cause} ${nameGroups(others)}.`];
 }
@@ -214,9 +219,10 @@ export function isPlaced(group: TriedGroup): group is PlacedGroup {
 }
 
 function join(members: readonly WorkGroup[]): WorkGroup {
-  const all = <Key extends 'commits' | 'names' | 'pulls' | 'tasks'>(key: Key) =>
+  const all = <Key extends 'commits' | 'names' | 'needs' | 'pulls' | 'tasks'>(key: Key) =>
     members.toReversed().flatMap<WorkGroup[Key][number]>((one) => one[key]);
-  return { names: all('names'), commits: all('commits'), tasks: all('tasks'), pulls: all('pulls'), isDue: true };
+  const work = { names: all('names'), commits: all('commits'), needs: all('needs'), tasks: all('tasks') };
+  return { ...work, pulls: all('pulls'), isDue: true };
 }
 
 export function nameGroups(groups: readonly WorkGroup[]): string {

@@ -19,7 +19,7 @@ export interface WorkGroup {
   /** The ids of the commits, oldest first. */
   readonly commits: readonly string[];
   /** The ids of the commits that its items are known to need. */
-  readonly needs?: readonly string[];
+  readonly needs: readonly string[];
   readonly tasks: readonly TaskJson[];
   /** The open pull requests that have some of them. */
   readonly pulls: readonly ItemPull[];

@@ -5,13 +5,19 @@ import { eventually } from '../../support/process/harness.ts';
 /**
  * Plans a task for each issue, in order. A coder writes the file of its item, adds a line to the changelog, and runs the line
  * `do: SCRIPT` of its issue or of a follow-up. A repair keeps both sides of a conflict. An issue that says "Ask" stays open.
+ * If the first says "Together", one task does all, and its coder divides the files as `commits.json` says.
  */
 const AGENT = String.raw`const fs = require('fs'), { execSync } = require('child_process'), [here, file] = process.argv.slice(2);
   const prompt = fs.readFileSync(file, 'utf8'), { RAFT_REVIEW_ID: review, TASK_ID: task = 'plan' } = process.env;
   const issue = (id) => (prompt.split('## ' + id + ':')[1] ?? '').split('## ')[0];
   const run = (text) => execSync(/do: (.*?) end\b/.exec(text)?.[1] ?? 'true');
   fs.appendFileSync(here + '/calls', task + '\n');
-  if (task === 'plan') {
+  if (process.env.AGENT_NAME === 'divider') console.log('VERDICT ' + review + ': ' + fs.readFileSync(here + '/commits.json'));
+  else if (task === 'all') run(issue('item-101')), console.log('DONE');
+  else if (task === 'plan' && issue('item-101').includes('Together')) {
+    const criteria = [...new Set(prompt.match(/(?<=## )item-\d+/g))].map((id) => ({ id, text: id, item: true, coveredBy: ['all'] }));
+    console.log(JSON.stringify({ criteria, tasks: [{ id: 'all', prompt: 'Do it.' }] }));
+  } else if (task === 'plan') {
     const ids = [...new Set([...prompt.matchAll(/## (item-\d+): /g)].map(([, id]) => id))];
     const todo = ids.filter((id) => !issue(id).includes('Ask'));
     const open = { coveredBy: [], outcome: { is: 'open', reason: 'How many days?' } };
@@ -77,7 +83,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   ]);
   let refusals = 1;
   it.github.intercept = async ({ name, variables }, execute) =>
-    name === 'createPullRequest' && variables.input.title === 'Add item-106' && refusals-- > 0
+    name === 'createPullRequest' && variables.input.title === 'Add item-106 (#106)' && refusals-- > 0
       ? { status: 200, body: { errors: [{ type: 'UNPROCESSABLE', message: 'A rule forbids this branch' }] } }
       : execute();
   const first = await night();
@@ -96,7 +102,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   ]);
   expect(model.read(pullOf(106).branch, 'CHANGELOG.md')).toBe('# Changes\n\n- first\n\n- item-106\n  (new)');
   expect(pullOf(101)).toMatchObject({
-    title: 'Add item-101',
+    title: 'Add item-101 (#101)',
     body: expect.stringMatching(/#101: .*missing, @\u200Beve.*The tester saw: ran ls.*judged it together/s),
   });
   expect([pullOf(103).body, pullOf(105).body].join().replaceAll('\u200B', '')).toMatch(
@@ -105,7 +111,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   const [{ goal }] = await it.runs();
   expect(goal.items.map(({ pullRequest }) => pullRequest?.at(-1)).join('')).toBe('122334');
 
-  expect(pullOf(102).title).toBe('Add item-102; Add item-103');
+  expect(pullOf(102).title).toBe('Add item-102 (#102); Add item-103 (#103)');
 
   model.squash(pullOf(106));
   const revert = async (item: string) => (await project.run(['task', 'revert', item])).stdout;
@@ -124,6 +130,25 @@ test('each issue is proposed alone unless it needs another, and is then decided 
     'CHANGELOG.md item-106',
     '#107 CHANGELOG.md item-107',
   ]);
+});
+
+test('an item is proposed with what its division says it needs, without a failing trial', async () => {
+  const script = 'echo x > base; echo needs base > item-101; echo needs item-101 > item-102; echo x > item-104';
+  const { listOpen, night, project, pullOf } = await nights([`Together. do: ${script} end`, '', '', '']);
+  const commits = [['1'], ['2', 'item-101', 1], ['3', 'item-102', 2], ['', 'item-103', 3], ['4', 'item-104']].map(
+    ([lines, item, ...needs]) => ({ message: `Add ${item ?? 'a base'}`, items: item ? [item] : [], lines, needs }),
+  );
+  project.write('commits.json', JSON.stringify({ commits }));
+  const { exitCode, stderr, stdout } = await night();
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(listOpen().sort()).toEqual(['#101 #102 #103 base item-101 item-102', '#104 item-104']);
+  expect(pullOf(103).title).toBe('Add item-101 (#101); Add item-102 (#102); Add a base');
+  expect(pullOf(103).body).toMatch(/proposed together.*needs groundwork/);
+  expect(pullOf(103).body).not.toContain('fails verify');
+  await project.run(['task', 'revert', 'item-102']);
+  expect(listOpen().sort()).toEqual(['#101 base item-101', '#104 item-104']);
+  await project.run(['task', 'revert', 'item-101']);
+  expect(listOpen()).toEqual(['#104 item-104']);
 });
 
 test('an item that turns out to need two opened pull requests joins the later one, which replaces the other', async () => {

@@ -9,6 +9,7 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {},
   const given = names.map((name) => ({
     names: [name],
     commits: [name],
+    needs: [],
     tasks: [],
     pulls: [],
     isDue: true,
@@ -41,6 +42,13 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {},
 }
 
 const pulls = (url) => ({ pulls: [{ url }], isDue: false });
+
+test('stated needs cost no run, and groundwork is proposed only with its items', async () => {
+  const fields = { a: { isDue: false }, b: { needs: ['a'] }, c: { needs: ['a', 'b'] }, d: { isDue: false } };
+  const { groups, shown, tried } = await settle([...'abcde'], { fields, needs: { b: ['a'], c: ['b'] } });
+  expect([shown, tried.length]).toEqual([['abc tip', 'e tip'], 2]);
+  expect(groups[0].reasons).toEqual(['b needs a.', 'c needs a, b.']);
+});
 
 test.each([
   { why: 'none needs another', shown: ['a tip', 'b tip', 'c tip', 'd tip'], runs: 4 },
