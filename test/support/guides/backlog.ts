@@ -44,12 +44,12 @@ export const BACKLOG = {
   tasks: {
     pricing: [done('Add discount codes and free shipping', 'Added both.', { ...discount().files, ...SHIPPING.files })],
     second: [done('Add free shipping and a receipt', 'Added both.', { ...SHIPPING.files, ...RECEIPT.files })],
-    'item-13-follow-up': [done('Offer gift wrapping (#13)', 'It costs 2.', wrapping)],
+    'item-13-follow-up': [done('Offer gift wrapping', 'It costs 2.', wrapping)],
   },
   commits: [
-    { module: 'discount', message: 'Add discount codes (#11)', items: ['item-11'] },
-    { module: 'shipping', message: 'Add free shipping (#12)', items: ['item-12'] },
-    { module: 'receipt', message: 'Print a receipt (#15)', items: ['item-15'] },
+    { module: 'discount', message: 'Add discount codes', items: ['item-11'] },
+    { module: 'shipping', message: 'Add free shipping', items: ['item-12'] },
+    { module: 'receipt', message: 'Print a receipt', items: ['item-15'] },
   ],
 };
 

@@ -23,11 +23,11 @@ const AGENT = `: \${TASK_ID:=plan}
     repair) echo x >item-2.fix; printf '%s\\n' DONE 'COMMIT: fix: finish it' ;;
     fixes) for n in 1 2; do echo "test $n" >item-$n.test; done
       changed=$(sed 's/ old$/ new/' list); echo "$changed" >list
-      echo both >item-3+item-4
+      for n in 3 4; do echo $n >item-$n; done
       printf '%s\\n' DONE 'COMMIT: fix: do all' ;;
   esac`;
 
-/** A backlog whose one task has four items, of which two share a file. */
+/** A backlog whose one task has four items, of which two change one file. */
 export function backlogOf() {
   const backlog = new BacklogProject(NUMBERS.map((number) => ({ number, title: `Wish ${number}` })));
   const { project, repository } = backlog;

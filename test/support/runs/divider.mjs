@@ -7,12 +7,12 @@ let file = '';
 for (const line of prompt.split('\n')) {
   if (line.startsWith('### ')) file = line;
   const [, number] = /^(\d+) [-+*]/.exec(line) ?? [];
-  const [items = ''] = /item-\d+(?:\+item-\d+)*/.exec(`${line} ${file}`) ?? [];
-  if (number !== undefined) numbers.set(items, [...(numbers.get(items) ?? []), number]);
+  const [item = ''] = /item-\d+/.exec(`${line} ${file}`) ?? [];
+  if (number !== undefined) numbers.set(item, [...(numbers.get(item) ?? []), number]);
 }
-const commits = [...numbers].map(([items, lines]) => ({
-  message: `Do ${items || 'the rest'}`,
-  items: items.match(/item-\d+/g) ?? [],
+const commits = [...numbers].map(([item, lines]) => ({
+  message: `Do ${item || 'the rest'}`,
+  items: item ? [item] : [],
   lines: lines.join(),
 }));
 console.log(`VERDICT ${process.env.RAFT_REVIEW_ID}: ${JSON.stringify({ commits })}`);

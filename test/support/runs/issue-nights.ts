@@ -109,7 +109,13 @@ export class IssueNights {
       run.goal?.items.some((one) => one.id === item && one.state === 'done'),
     );
     const continues = origin.result === null ? [origin.id] : [];
-    const task = { ...TASK, id: `${id}/revert`, runId: id, merged: true, source: revertSourceOf(tasks[0], item) };
+    const task = {
+      ...TASK,
+      id: `${id}/revert`,
+      runId: id,
+      merged: true,
+      source: revertSourceOf(tasks[0], ...(item ? [item] : [])),
+    };
     const revert = this.#addLaterRun(id, { revertsIn: origin.key, worktrees: { continues } }, [task]);
     const deliver = (by: 'follow-up' | 'land'): Pull | undefined => {
       const settings = { worktrees: { continues: [...continues, id] } };

@@ -81,14 +81,14 @@ function workOf(round: Round): Work {
 
 function editOf(
   { files, task }: Round,
-  { id: item, rightAfter, sideEffect, tasks }: Item,
+  { id: item, needs, rightAfter, sideEffect, tasks }: Item,
   verb: string | undefined,
 ): Edit {
   if (verb === 'answer') return { task, item, shares: tasks, isAnswer: true };
   if (verb === 'repair')
     return { task, item, shares: rightAfter === 'user' ? [] : tasks, buildsOn: files.editsOf(item) };
   const isRight = rightAfter === 'build' || rightAfter === 'untestable';
-  return { task, item, shares: isRight ? [task] : [], ...present({ causes: sideEffect }) };
+  return { task, item, shares: isRight ? [task] : [], ...present({ causes: sideEffect, needs: needs?.item }) };
 }
 
 /** The edits of the commits that a task reverts. */
@@ -113,6 +113,10 @@ function takeOut(round: Round, ids: readonly string[]): Work {
       files.editsOf(id).length > 0 &&
       !backlog.hasLanded(id),
   );
+  for (const { id } of items.filter((item) => ids.includes(item.id) && ids.includes(item.needs?.item ?? ''))) {
+    backlog.world.note(task, 'item goes with one that it needs');
+    backlog.failed.add(id);
+  }
   const isRevert = record.spec.worktree?.reverts !== undefined;
   const isClean = isRevert && obstacle === undefined && entangled.length === 0;
   backlog.world.note(task, isClean ? 'clean revert' : isRevert ? 'revert conflicts' : 'removal from a shared commit');

@@ -125,7 +125,7 @@ export class Decisions {
         { hasAgent: true, taken: new Set(tasks.map(({ id }) => bareId(id))) },
       );
       if (!this.#submit(revert)) return;
-      const ids = target.item === undefined ? readPrompt(plan, spec.prompt).items.map(({ id }) => id) : [target.item];
+      const ids = target.items.length === 0 ? readPrompt(plan, spec.prompt).items.map(({ id }) => id) : target.items;
       for (const id of ids) failed.add(id);
       for (const id of ids) renounced.set(id, { by: qualifiedId(QUEUE, revert.id), once: 'completed' });
       world.note('user', this.#backlog.hasLanded(item.id) ? 'revert of landed work' : 'revert', () => target.name);

@@ -10,6 +10,8 @@ export interface Edit {
   /** The item that it is for, and the planned tasks whose shares of that item it gets right. */
   readonly item?: string;
   readonly shares?: readonly string[];
+  /** The item that a division says it needs. */
+  readonly needs?: string;
   /** The earlier edits without which it does nothing. */
   readonly buildsOn?: readonly Edit[];
   /** It follows the user's word on its item, which can then be tested. */

@@ -97,7 +97,8 @@ export class Repository {
     let commit = parent;
     const parts = edits.map((edit, at) => {
       commit = this.commit(commit, at === edits.length - 1 ? change : { name: `${name} part ${at}`, edits: [edit] });
-      return { commit, items: edit.item === undefined ? [] : [edit.item] };
+      const neededBy = edits.slice(at + 1).flatMap(({ item, needs }) => (needs && needs === edit.item && item) || []);
+      return { commit, items: edit.item === undefined ? [] : [edit.item], ...(neededBy.length > 0 && { neededBy }) };
     });
     return { commit, parts };
   }

@@ -13,6 +13,11 @@ const ELSEWHERE = { as: 'duplicate', original: 'acme/app#9' };
 test.each([
   { why: 'the original has its own work', first: {} },
   { why: 'the original shares its commit', first: SHARED, needs: { i2: 'i1' } },
+  {
+    why: 'the original needs its commit',
+    first: { needs: [{ commit: 'c2', task: 't2', item: 'i2' }] },
+    needs: { i2: 'i1' },
+  },
   { why: 'the original has no commit', first: NONE, needs: { i2: 'i1' } },
   {
     why: 'the run found that the other repeats it',

@@ -22,7 +22,13 @@ function merged(id: string, fields: Partial<TaskJson> = {}): TaskJson {
 
 function revertOf(task: TaskJson, fields: Partial<TaskSpec> = {}, taken: readonly string[] = []): TaskSpec {
   const spec = { id: task.id, title: '', run: 'make', requires: [], priority: 'low', dependsOn: [], env: {} } as const;
-  const reverted = { task, spec: { ...spec, ...fields, worktree }, commits: [COMMIT], subject: 'Revert "x"' };
+  const reverted = {
+    task,
+    items: [],
+    spec: { ...spec, ...fields, worktree },
+    commits: [COMMIT],
+    subject: 'Revert "x"',
+  };
   return revertSpec(reverted, { hasAgent: true, taken: new Set(taken) });
 }
 
@@ -42,12 +48,12 @@ test('a task can be reverted again once its revert has failed or is reverted', (
   const task = merged('a');
   const revert = merged('revert-a', { source: revertOf(task).source ?? null });
   const restore = merged('revert-revert-a', { source: revertOf(revert).source ?? null });
-  expect(() => checkRevertible({ task }, [task, revert])).toThrow('already reverted by revert-a');
-  expect(() => checkRevertible({ task }, [task, revert, restore])).not.toThrow();
+  expect(() => checkRevertible({ items: [], task }, [task, revert])).toThrow('already reverted by revert-a');
+  expect(() => checkRevertible({ items: [], task }, [task, revert, restore])).not.toThrow();
   const failed = { ...revert, state: 'failed', merged: false, runId: 'r' } as const;
-  expect(() => checkRevertible({ task }, [task, failed])).not.toThrow();
-  expect(() => checkRevertible({ task }, [task, failed], 'r')).toThrow('revert-a, which is failed');
-  expect(() => checkRevertible({ task: { ...task, submittedIndex: 9 } }, [revert])).not.toThrow();
+  expect(() => checkRevertible({ items: [], task }, [task, failed])).not.toThrow();
+  expect(() => checkRevertible({ items: [], task }, [task, failed], 'r')).toThrow('revert-a, which is failed');
+  expect(() => checkRevertible({ items: [], task: { ...task, submittedIndex: 9 } }, [revert])).not.toThrow();
 });
 
 test('dependents are found through other tasks, once each', () => {

@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest';
 import { commandFor } from '#consensus/tasks/task/decision.ts';
+import { isRevert } from '#consensus/tasks/task/reverts.ts';
 import { describeAnswer } from '#runs/act/item-follow-up.ts';
 import { awaitRevert, startRevert } from '#runs/act/revert.ts';
 import { planRevert } from '#runs/act/revert-plan.ts';
+import { selectWork } from '#runs/act/revert-target.ts';
+import { revertSpec } from '#runs/act/revert-task.ts';
 import { readNamedPatch } from '#runs/inspect/task-patch.ts';
+import { Project } from '#runs/project/project.ts';
 import { historyLines } from '#surfaces/cli/view/runs.ts';
 import { describeRun } from '#views/history.ts';
 import { installHooks } from '../../../support/worktree/message-hooks.ts';
@@ -100,6 +104,20 @@ test('a part that has landed is not rewritten with the rest', async () => {
   ]);
 });
 
+test('an item of a commit that could not be divided is shown and reverted only with its task', async () => {
+  const night = await foldedNight({ tasks: { a: ['i1', 'i2'] }, isShared: true });
+  await night.host();
+  const { context, project } = await night.run.hosting(() => ({ failed: 'nothing runs' }));
+  const warnings: string[] = [];
+  await readNamedPatch(new Project({ ...context, warn: (text) => warnings.push(text) }), 'i1', {
+    destination: 'other',
+  });
+  expect(warnings).toEqual([expect.stringContaining('include those of i2')]);
+  await expect(planRevert(project, 'i1')).rejects.toThrow(
+    /shares commit \w+ with i2.*run: raft-manager task revert r1\/a/,
+  );
+});
+
 test('a commit from which a coder has removed an item has a message for the items that stay', async () => {
   const night = await foldedNight({ tasks: { a: ['i1', 'i2'] }, unmet: ['i2'], isShared: true });
   const printed = await night.host();
@@ -108,6 +126,44 @@ test('a commit from which a coder has removed an item has a message for the item
     ['base.txt', 'i1', 'notes.md'],
   ]);
   expect(night.run.git('log', '-1', '--format=%B', 'main')).not.toContain('i2');
+});
+
+test.each([
+  { why: 'one that is needed takes the other along', unmet: ['i1'], kept: ['groundwork', 'i3'] },
+  { why: 'the last takes the groundwork along', unmet: ['i1', 'i3'], kept: [] },
+])('of the items that are taken out, $why', async ({ kept, unmet }) => {
+  const night = await foldedNight({ tasks: { a: ['i1', 'i2', 'i3'], b: ['i4', 'i5'] }, needs: { i2: 'i1' }, unmet });
+  const printed = await night.host();
+  const subjects = night.history().map((commit) => /add (\w+)/.exec(commit)[1]);
+  expect(subjects, printed).toEqual([...kept, 'groundwork', 'i4', 'i5']);
+  expect(night.run.files().includes('a-base')).toBe(kept.length > 0);
+  expect((await night.run.store.run()).goal.items[1]).toMatchObject({
+    state: 'unmet',
+    takenOutBy: 'take-out',
+    reason: 'It needs i1, which was taken out.',
+  });
+});
+
+test('groundwork leaves the history with the second of two items that are taken out and reverted', async () => {
+  const night = await foldedNight({ tasks: { a: ['i1', 'i2'], b: ['i3', 'i4'] }, needs: {}, unmet: ['i1'] });
+  const { run } = night;
+  const printed = await night.host(async () => {
+    const [record, tasks] = [
+      await run.store.run(),
+      (await run.store.tasks()).map((task) => ({ ...task, id: `r1/${task.id}` })),
+    ];
+    if (tasks.some(isRevert)) return;
+    const target = selectWork({ run: { record }, item: record.goal.items[1] }, tasks);
+    const commits = target.commits.map(({ commit }) => commit).reverse();
+    const reverted = { ...target, commits, spec: await run.store.spec('a'), subject: 'Revert' };
+    await run.work(revertSpec(reverted, { hasAgent: true, taken: new Set() }), () => ({ outcome: 'failed' }));
+    await night.settle();
+  });
+  expect(night.history(), printed).toEqual([
+    'feat: add groundwork',
+    'feat: add i3, +i3 added',
+    'feat: add i4, +i4 added',
+  ]);
 });
 
 test('a host that dies when the fold is in the log is followed by one that lands it', async () => {

@@ -16,8 +16,10 @@ export interface NightPlan extends Pick<Plan, 'before' | 'into' | 'worktree'> {
   readonly repaired?: readonly string[];
   /** Items that stay unmet. */
   readonly unmet?: readonly string[];
-  /** Whether the items of a task share its commit, so that a coder has to take one out. */
+  /** Whether the division of each task fails. Its items then share its commit, so that a coder has to take one out. */
   readonly isShared?: true;
+  /** The item that each item needs. With it, each task also has groundwork that all its items need. */
+  readonly needs?: Readonly<Record<string, string>>;
   /** Tasks that wait for the approval of a large file, which they add instead of notes. */
   readonly held?: readonly string[];
 }
@@ -40,28 +42,35 @@ export async function foldedNight(plan: NightPlan): Promise<FoldedNight> {
     const edit = (cwd: string) =>
       write(cwd, {
         ...Object.fromEntries(items.map((item) => [item, `${item} added\n`])),
+        ...(plan.needs && { [`${id}-base`]: 'groundwork added\n' }),
         ...(plan.held?.includes(id)
           ? { large: `${items[0]} `.repeat(500) }
           : { 'notes.md': [read(cwd, 'notes.md'), ...items.map((item) => `${item} added\n`)].join('') }),
       });
     await run.work(
       { id, prompt: id, worktree: run.worktree() },
-      plan.isShared ? sharing(items, edit) : coder('feat: add', items, edit),
+      plan.isShared ? sharing(items, edit) : coder('feat: add', items, edit, plan.needs),
     );
   }
   return new FoldedNight(run, plan);
 }
 
 /** A coder whose division gives each line to the item that it begins with. */
-function coder(verb: string, items: readonly string[], edit: (cwd: string) => void): Script {
+function coder(
+  verb: string,
+  items: readonly string[],
+  edit: (cwd: string) => void,
+  needs?: NightPlan['needs'],
+): Script {
   return ({ consultation, cwd, prompt }) => {
     if (consultation === undefined) {
       edit(cwd);
       return `DONE\nCOMMIT: ${verb} ${items.join(' and ')}`;
     }
-    const commits = items.map((id) => ({
+    const commits = (needs ? ['groundwork', ...items] : items).map((id) => ({
       message: `${verb} ${id}`,
-      items: [id],
+      items: items.includes(id) ? [id] : [],
+      ...(needs && items.includes(id) && { needs: [items.indexOf(needs[id]) + 2] }),
       lines: prompt.match(new RegExp(`^\\d+(?= [+-]${id} )`, 'gm')).join(),
       ...(prompt.includes(`earlier commit of ${id}`) && { amended: `feat: add a sound ${id}` }),
     }));
@@ -69,12 +78,12 @@ function coder(verb: string, items: readonly string[], edit: (cwd: string) => vo
   };
 }
 
-/** A coder whose division is one commit for all `items`. */
+/** A coder whose division is one commit for all `items`, which is refused if they are several. */
 function sharing(items: readonly string[], edit: (cwd: string) => void): Script {
   return ({ consultation, cwd, prompt }) => {
     if (consultation === undefined) {
       edit(cwd);
-      return 'DONE';
+      return `DONE\nCOMMIT: feat: add ${items.join(' and ')}`;
     }
     const message = `feat: add ${items.join(' and ')}`;
     const lines = prompt.match(/^\d+(?= [-+*])/gm).join();

@@ -3,7 +3,6 @@ import { bodyOf } from '#integrations/pull-request/description.ts';
 import { awaitRevert, startRevert } from '#runs/act/revert.ts';
 import { planRevert } from '#runs/act/revert-plan.ts';
 import { readNamedPatch } from '#runs/inspect/task-patch.ts';
-import { Project } from '#runs/project/project.ts';
 import { historyLines } from '#surfaces/cli/view/runs.ts';
 import { describeRun } from '#views/history.ts';
 import { installHooks } from '../../../support/worktree/message-hooks.ts';
@@ -20,12 +19,13 @@ const KEPT = 'kept\n'.repeat(9);
 /** Its changed lines have the numbers 1 to 8. */
 const FIXES = { both: 'x\n', 'item-1.test': 'x\n', 'item-2.test': 'x\n', list: `1 new\n${KEPT}2 new\n`, rest: 'x\n' };
 
-/** A coder that writes `files`, and divides them into `parts`: the items of each commit, by its lines. */
-function coder(files: Record<string, string>, parts: readonly (readonly [string, ...string[]])[]): Script {
-  const commits = parts.map(([lines, ...items]) => ({
-    message: `fix: do ${items.join('+') || 'the rest'}`,
-    items,
+/** A coder that writes `files`, and divides them into `parts`: the lines of each commit, its item, and the commits that it needs. */
+function coder(files: Record<string, string>, parts: readonly (readonly [string, string?, ...number[]])[]): Script {
+  const commits = parts.map(([lines, item, ...needs]) => ({
+    message: `fix: do ${item ?? 'the groundwork'}`,
+    items: item ? [item] : [],
     lines,
+    needs,
   }));
   return ({ consultation, cwd }) => {
     if (consultation !== undefined) return { structured: { commits } };
@@ -35,8 +35,8 @@ function coder(files: Record<string, string>, parts: readonly (readonly [string,
 }
 
 /**
- * A run whose one task has four items, of which two share a file and two a commit. Its tester has found item-2 unmet until a
- * repair. It has landed, with hooks and signatures, after a commit of the user.
+ * A run whose one task has four items, of which two change one file, two need groundwork, and one has no line. Its
+ * tester has found item-2 unmet until a repair. It has landed, with hooks and signatures, after a commit of the user.
  */
 async function landedBacklog() {
   const run = await mergedRun({
@@ -49,7 +49,7 @@ async function landedBacklog() {
   installHooks(run.repository, { 'commit-msg': `grep -qE '^(fix: |Revert|user)' "$1"` });
   signCommits(run.repository);
   const worktree = { ...run.worktree(), history: 'linear', commitPerItem: true } as const;
-  const parts = [['2,4-5', 'item-1'], ['3,6-7', 'item-2'], ['1', 'item-3', 'item-4'], ['8']] as const;
+  const parts = [['8'], ['2,4-5', 'item-1'], ['3,6-7', 'item-2', 1], ['1', 'item-3', 1], ['', 'item-4', 4]] as const;
   await run.work({ id: 'fixes', prompt: 'Do all.', worktree }, coder(FIXES, parts));
   const { scripts } = run.swarm;
   scripts.set('replan', () => ({
@@ -76,8 +76,12 @@ test('the commits of each item follow a restack, and are shown and reverted with
   const { git } = run;
   expect(git('log', '--reverse', '--format=%s', `${run.base}..main`).split('\n')).toEqual([
     'user',
-    ...['item-1', 'item-2', 'item-3+item-4', 'the rest'].map((name) => `fix: do ${name}`),
+    'fix: do the groundwork',
+    ...[1, 2, 3].map((number) => `fix: do item-${number} (acme/app#${number})`),
   ]);
+  expect(git('log', '-1', '--format=%b', 'main')).toBe(
+    'Refs: acme/app#4\nRaft-Needs: 1/4\nRaft-Part: 4/4 item-3\nRaft-Task: r1/fixes',
+  );
   expect(git('log', '--format=raw', 'main~4..main').match(/^gpgsig/gm)).toHaveLength(4);
   expect(run.swarm.calls.filter((id) => id === 'fixes')).toHaveLength(2);
 
@@ -94,18 +98,17 @@ test('the commits of each item follow a restack, and are shown and reverted with
       .match(/(?<=Closes #)\d/g)
       .sort()
       .join('');
-  const [commit, shared] = ['main~2', 'main~1'].map((name) => git('rev-parse', '--short=8', name));
+  const [groundwork, commit, last] = ['main~3', 'main~1', 'main'].map((name) => git('rev-parse', '--short=8', name));
   expect(await report()).toContain(`[done] item-2: Wish 2 (${commit})`);
-  expect(await report()).toMatch(new RegExp(`share a commit\\n.*fixes: ${shared} has work on item-3, item-4`));
+  expect(await report()).toContain(`needs groundwork (${groundwork}), item-3 (${last})`);
+  expect(await description()).toContain('#4 needs #3.');
   expect(await description()).toContain(`| Closes #2 | ${commit} |`);
 
-  const warnings: string[] = [];
-  const project = new Project({ ...hosting.context, warn: (text) => warnings.push(text) });
+  const { project } = hosting;
   const changed = async (name: string) =>
     (await readNamedPatch(project, name, { destination: 'other' })).text.match(/(?<=^\+\+\+ b\/).*/gm);
   expect(await changed('item-2')).toEqual(['item-2.fix', 'item-2.test', 'list']);
   expect(await changed('fixes')).toEqual([...Object.keys(FIXES), 'item-2.fix'].sort());
-  expect([await changed('item-3'), warnings]).toEqual([['both'], [expect.stringContaining('include those of item-4')]]);
   await expect(changed('itme-2')).rejects.toThrow('items with commits: item-1, item-2');
 
   const revert = async (name: string) => {
@@ -113,8 +116,8 @@ test('the commits of each item follow a restack, and are shown and reverted with
     await hosting.idle();
     return awaitRevert(hosting.project, started);
   };
-  await expect(revert('item-3')).rejects.toThrow(
-    /shares commit \w+ with item-4.*run: raft-manager task revert r1\/fixes/,
+  await expect(revert('item-4')).rejects.toThrow(
+    /item-3 \(\w+\) does its work.*run: raft-manager task revert r1\/item-3/,
   );
   const reverted = await revert('item-2');
   expect(reverted.warnings).toEqual([expect.stringContaining('gh issue reopen --repo=acme/app 2')]);
@@ -127,6 +130,8 @@ test('the commits of each item follow a restack, and are shown and reverted with
   await revert(reverted.taskId);
   expect(await closed()).toBe('1234');
   await revert('item-2');
+  expect((await revert('item-3')).warnings).toContain('item-4 needs item-3, and is reverted with it');
+  expect([run.files(), await closed()]).toEqual([['base.txt', 'item-1.test', 'list', 'users.txt'], '1']);
   await revert('fixes');
   expect(git('diff', '--name-only', run.base, 'main')).toBe('users.txt');
 });

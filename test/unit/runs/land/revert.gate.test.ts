@@ -143,7 +143,7 @@ describe('in a running run', () => {
     const found = await findCommitsToRevert(run.repository.place, [
       { taskId: id, commit: task.commit, part: WHOLE, worktree: spec.worktree },
     ]);
-    const reverted = { ...found, task, spec: { ...spec, worktree: { ...spec.worktree, ...worktree } } };
+    const reverted = { ...found, items: [], task, spec: { ...spec, worktree: { ...spec.worktree, ...worktree } } };
     await run.work(revertSpec(reverted, { hasAgent: agent !== undefined, taken: new Set() }), agent ?? noAgent);
     return (await run.store.tasks()).at(-1);
   }

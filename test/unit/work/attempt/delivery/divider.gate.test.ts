@@ -28,6 +28,7 @@ const answer = (first = 'Do one') => ({
 function open(plan: object = {}) {
   const settings = { goal: { criteria, assumptions: [] }, history: 'linear', commitPerItem: true } as const;
   const swarm = new WorktreeSwarm({ ...settings, executors: ['exec: coder', 'exec: coder'], ...plan });
+  swarm.repository.git('remote', 'add', 'upstream', 'https://github.com/acme/app.git');
   const asked: Execution[] = [];
   const coder =
     (divide: Script, work: Script = addLines): Script =>
@@ -72,7 +73,7 @@ test.each(['one', 'several'])(
     expect(a.history[0].usage.costMicros).toBe(127);
     expect(asked.map(({ agent }) => [agent.body, agent.name])).toEqual([['', 'divider']]);
     if (machines === 'several') swarm.repository.git('fetch', '--quiet', 'origin', '+raft/r1/result:raft/r1/result');
-    expect(subjects()).toEqual(['Other', 'Do one', 'Do two']);
+    expect(subjects()).toEqual(['Other', 'Do one (#1)', 'Do two (#2)']);
     expect(swarm.repository.git('show', `${a.parts[0].commit}:a.txt`)).toBe('a\nother\none');
   },
 );
@@ -99,10 +100,10 @@ test('each part is signed, passes the hooks after a correction, and has the trai
       output: 'DONE\nCOMMIT: fix: all\n\nAssisted-by: A model',
     })),
   });
-  expect(subjects()).toEqual(['fix: Do one', 'fix: Do two']);
+  expect(subjects()).toEqual(['fix: Do one (#1)', 'fix: Do two (#2)']);
   expect(asked[1].prompt).toContain('the commit-msg hook rejected a message');
   expect(git('log', '-1', '--format=%B', 'raft/r1/result').split('\n')).toEqual([
-    ...['fix: Do two', '', 'Fixes (#99)', '', 'Refs: #2', 'Assisted-by: A model', SIGN_OFF],
+    ...['fix: Do two (#2)', '', 'Fixes (#99)', '', 'Assisted-by: A model', SIGN_OFF],
     ...[expect.stringMatching(/^Change-Id: I\w+$/), 'Raft-Part: 2/2 two', 'Raft-Task: r1/a'],
   ]);
   const all = git('log', '--format=raw', 'main..raft/r1/result');
@@ -115,7 +116,7 @@ test('the hooks see the message of a part as it lands, and a trailer that they a
   installHooks(swarm.repository, { 'prepare-commit-msg': SIGNS_OFF, 'commit-msg': 'cp "$1" "$HOME/seen"' });
   await swarm.work({ a: coder(() => answer()) });
   const lines = swarm.repository.git('log', '-1', '--format=%B', 'raft/r1/result').split('\n');
-  expect(lines).toEqual(['Do two', '', 'Refs: #2', SIGN_OFF, 'Raft-Part: 2/2 two', 'Raft-Task: r1/a']);
+  expect(lines).toEqual(['Do two (#2)', '', SIGN_OFF, 'Raft-Part: 2/2 two', 'Raft-Task: r1/a']);
   expect(read(swarm.repository.folder, 'seen').split('\n')).toEqual(expect.arrayContaining(lines));
 });
 
@@ -165,7 +166,7 @@ test('the model divides while the reviewer reads, and again only after the lines
     return 'DONE';
   };
   await swarm.work({ a: coder(consult, revise) });
-  expect([asked.length, divisions, subjects()]).toEqual([4, 2, ['Do one', 'Do two']]);
+  expect([asked.length, divisions, subjects()]).toEqual([4, 2, ['Do one (#1)', 'Do two (#2)']]);
 });
 
 test.each([
@@ -181,6 +182,12 @@ test.each([
     () => ({ structured: { commits: [{ message: 'Do one', items: ['one'], lines: '1-2' }] } }),
     {},
     'no commit names two',
+  ],
+  [
+    'a commit has two items',
+    () => ({ structured: { commits: [{ message: 'Do it', items: ['one', 'two'], lines: '1-2' }] } }),
+    {},
+    'a commit has at most one item',
   ],
   ['the client throws', () => Promise.reject(new Error('no client')), {}, 'no client'],
   ['the budget is used up', () => answer(), { maxCostMicros: 100 }, 'budget is exhausted'],
@@ -214,27 +221,30 @@ test.each([
   expect(asked.map(({ prompt }) => /left out or are half built.*: (.*)/.exec(prompt)?.[1])).toEqual(['["two"]']);
 });
 
-test('an item that is reported as left out loses its share of a commit, although the changed lines stay the same', async () => {
-  const { coder, swarm } = open({ agents: 2 });
-  const isMerged = new Promise<void>((resolve) => {
-    swarm.beforeCommand = ({ kind }) => void (kind === 'record-merge' && resolve());
-  });
-  const divide: Script = async ({ prompt }) => {
-    const items = prompt.includes('half built') ? ['one'] : ['one', 'two'];
-    return isMerged.then(() => ({ structured: { commits: [{ message: 'Do it', items, lines: '1-2' }] } }));
-  };
-  const work: Script = (execution, round) => {
-    if (round === 1) return addLines(execution);
-    write(execution.cwd, { 'a.txt': 'a\nother\none\ntwo\n' });
-    return 'ITEM: {"id": "two", "is": "partial", "reason": "Too hard."}\nDONE';
-  };
-  const other: Script = ({ cwd }) => {
-    write(cwd, { 'a.txt': 'a\nother\n' });
-    return 'DONE';
-  };
-  const { a } = await swarm.work({ a: coder(divide, work), b: other });
-  expect(a.parts).toMatchObject([{ items: ['one'] }]);
-});
+test.each([
+  { why: 'it is not divided', goal: { criteria: criteria.slice(0, 1), assumptions: [] } },
+  { why: 'it is divided' },
+])(
+  'the number gives way to a hook that limits the subject or forbids it there, if $why',
+  async ({ why: _, ...plan }) => {
+    const subject = 'Do what the first of the two issues asks for';
+    const messages: string[] = [];
+    for (const hook of [`[ "$(head -1 "$1" | wc -c)" -le 46 ]`, `! head -1 "$1" | grep -q '#'`]) {
+      const { asked, coder, swarm } = open(plan);
+      installHooks(swarm.repository, { 'commit-msg': hook });
+      const work: Script = (execution) => ({ ...addLines(execution), output: `DONE\nCOMMIT: ${subject}` });
+      const { a } = await swarm.work({ a: coder(() => answer(subject), work) });
+      expect(asked.length).toBeLessThan(2);
+      messages.push(
+        swarm.repository
+          .git('log', '-1', '--format=%B', a.parts?.[0].commit ?? a.commit)
+          .split('\nRaft-')[0]
+          .trim(),
+      );
+    }
+    expect(messages).toEqual(['Do what the first of the two issues (#1)\n\nasks for', `${subject}\n\nRefs: #1`]);
+  },
+);
 
 test('after a hook has refused a commit, the planner reads its output, and has one item left out', async () => {
   const goal = { criteria, assumptions: [], planner: {}, unfinished: 'skip' };
@@ -284,11 +294,11 @@ test('a worker that stops during the question loses no work, and the next attemp
   const { a } = await swarm.work({
     a: coder(divide, (execution, round) => (round === 1 ? addLines(execution) : 'DONE')),
   });
-  expect([a.failures, a.notes, subjects()]).toEqual([0, [], ['Do one', 'Do two']]);
+  expect([a.failures, a.notes, subjects()]).toEqual([0, [], ['Do one (#1)', 'Do two (#2)']]);
 });
 
 test.each([
-  { outage: 'ends', failures: 2, commits: ['Do one', 'Do two'] },
+  { outage: 'ends', failures: 2, commits: ['Do one (#1)', 'Do two (#2)'] },
   { outage: 'outlasts the five minutes', failures: Infinity, commits: ['Do all'] },
 ])('a division waits for an outage of the model that $outage', async ({ commits, failures }) => {
   let now = 0;

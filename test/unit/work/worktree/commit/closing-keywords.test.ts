@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { closingOnlyOwn } from '#work/worktree/commit/closing-keywords.ts';
-import { fallbackMessage, withItemIssues } from '#work/worktree/commit/commit-message.ts';
+import { closingOnlyOwn, listCommittedItems } from '#work/worktree/commit/closing-keywords.ts';
+import { fallbackMessage, listReferringForms } from '#work/worktree/commit/commit-message.ts';
 
 test.each([
   ['Fixes #1', 'Fixes (#1)'],
@@ -81,10 +81,42 @@ test.each([
   expect(closingOnlyOwn('Fixes #7', scope)).toBe('Fixes (#7)');
 });
 
-test('a commit names the issues of the items that its task has worked on, and a repair names none by itself', () => {
-  const items = [1, 2, 3, 11].map((number) => ({ id: `i${number}`, source: `acme/app#${number}` }));
-  const task = { items, claims: [{ id: 'i2', is: 'open' }] };
-  const message = 'Fix dates (#11)\n\nSigned-off-by: A';
-  expect(withItemIssues(message, task)).toBe('Fix dates (#11)\n\nRefs: #1\nRefs: #3\nSigned-off-by: A');
-  expect(withItemIssues(message, { ...task, replannedFor: 'defects' })).toBe(message);
+const LONG = 'fix(isFloat): reject a sign that has no digits after it';
+
+test.each([
+  {
+    why: 'an only item ends the subject',
+    message: 'Fix\n\nWhy.',
+    forms: ['Fix (#1)\n\nWhy.', 'Fix\n\nWhy.\n\nRefs: #1'],
+  },
+  { why: 'a model has written the number', message: 'Fix #1 for dates', forms: ['Fix #1 for dates'] },
+  { why: 'only the body has it', message: 'Do\n\nSee #1.', forms: ['Do (#1)\n\nSee #1.', 'Do\n\nSee #1.'] },
+  { why: 'other issues are similar', message: '#11 a/b#1', forms: ['#11 a/b#1 (#1)', '#11 a/b#1\n\nRefs: #1'] },
+  {
+    why: 'a long subject can make room',
+    message: LONG,
+    forms: [`${LONG} (#1)`, 'fix(isFloat): reject a sign that has no digits (#1)\n\nafter it', `${LONG}\n\nRefs: #1`],
+  },
+  { why: 'a ticket has no number', references: [undefined], message: 'Do', forms: ['Do'] },
+  {
+    why: 'an undivided commit has several items',
+    references: ['#1', 'a/b#3', '#11'],
+    message: 'Fix dates (#11)\n\nSigned-off-by: A',
+    forms: ['Fix dates (#11)\n\nRefs: #1\nRefs: a/b#3\nSigned-off-by: A'],
+  },
+])('a message refers to its items, and closes none: $why', ({ forms, message, references = ['#1'] }) => {
+  const items = references.map((reference) => ({ reference }));
+  expect(listReferringForms(message, items)).toEqual(forms);
+  for (const form of message.includes('#1 ') ? [] : forms)
+    expect(closingOnlyOwn(form, { prompt: '', items })).toBe(form);
+});
+
+test('a commit is for the items that its task has worked on, and that of a repair for those that its prompt names', () => {
+  const task = {
+    prompt: 'Repair i3.',
+    items: [1, 2, 3].map((n) => ({ id: `i${n}` })),
+    claims: [{ id: 'i2', is: 'open' }],
+  };
+  expect(listCommittedItems(task)).toEqual([{ id: 'i1' }, { id: 'i3' }]);
+  expect(listCommittedItems({ ...task, replannedFor: 'defects' })).toEqual([{ id: 'i3' }]);
 });

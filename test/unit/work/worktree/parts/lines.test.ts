@@ -76,6 +76,88 @@ test.each([
   );
 });
 
+/** Reads an answer for three lines and the items a and b. A commit is `[items, lines, ...needs]`. */
+function readAnswer(...answered) {
+  const commits = answered.map(([items, lines, ...needs]) => ({ message: 'Do it', items: [...items], lines, needs }));
+  const [change, required] = [numberLines([fileOf('+x', '+y', '+z')]), ['a', 'b']];
+  return readParts({ commits }, { change, items: required.map((id) => ({ id })), required });
+}
+
+test.each([
+  {
+    why: 'through another commit',
+    answer: [
+      ['', '1'],
+      ['a', '2', 1],
+      ['b', '3', 2],
+    ],
+    neededBy: ['ab', 'b', ''],
+  },
+  {
+    why: 'without a line of its own',
+    answer: [
+      ['a', '1-3'],
+      ['b', '', 1],
+    ],
+    neededBy: ['b'],
+  },
+  {
+    why: 'but never itself',
+    answer: [
+      ['a', '1'],
+      ['a', '2', 1],
+      ['b', '3'],
+    ],
+    neededBy: ['', '', ''],
+  },
+])('an item needs a commit $why', ({ answer, neededBy }) => {
+  expect(readAnswer(...answer).map((part) => part.neededBy?.join('') ?? '')).toEqual(neededBy);
+});
+
+test.each([
+  {
+    why: 'a commit has two items',
+    answer: [['ab', '1-3']],
+    error: 'commit 1 names a, b, but a commit has at most one',
+  },
+  {
+    why: 'a commit needs a later one',
+    answer: [
+      ['a', '1', 2],
+      ['b', '2-3'],
+    ],
+    error: '"needs" of commit 1',
+  },
+  {
+    why: 'a position is 0',
+    answer: [
+      ['a', '1'],
+      ['b', '2-3', 0],
+    ],
+    error: '"needs" of commit 2',
+  },
+  {
+    why: 'an item has nothing',
+    answer: [
+      ['a', '1-3'],
+      ['b', ''],
+    ],
+    error: 'commit 2 has no lines',
+  },
+  {
+    why: 'an item has only groundwork',
+    answer: [
+      ['', '1'],
+      ['a', '2-3'],
+      ['b', '', 1],
+    ],
+    error: 'commit 3 has no lines',
+  },
+  { why: 'an item is missing', answer: [['a', '1-3']], error: 'no commit names b' },
+])('an answer is returned if $why', ({ answer, error }) => {
+  expect(readAnswer(...answer)).toContain(error);
+});
+
 test.each([
   [['1-2', '2-4'], 'these numbers are assigned twice: 2'],
   [['1', '4'], 'these numbers are not assigned: 2-3'],

@@ -159,17 +159,15 @@ test('a task begins below its first part, and has landed only with all of them',
   expect(landed).toEqual([false, false, true]);
 });
 
-test('the items of a part fill several short lines, from which its position is still read', async () => {
+test('a part names the parts that it needs, and its position is still read', async () => {
   const { base, checkout, divided, git, repository } = await setUp();
   const work = await divided(base, commitOn(repository, base, { x: 'x\n', y: 'y\n' }), (number) => number);
-  const items = Array.from({ length: 9 }, (_, at) => `item-310${at}`);
-  work.division.parts[1].items = items;
-  const { commit } = await stackWork(checkout, [work], { parent: base });
-  expect(git('log', '-1', '--format=%b', commit).split('\n')).toEqual([
-    `Raft-Part: 2/2 ${items.slice(0, 5).join(' ')}`,
-    `Raft-Part: 2/2 ${items.slice(5).join(' ')}`,
-    'Raft-Task: r1/t',
-  ]);
+  work.division.parts[0].neededBy = ['item-2'];
+  const { commit, stacked } = await stackWork(checkout, [work], { parent: base });
+  expect(git('log', '-1', '--format=%b', commit)).toBe(
+    'Raft-Needs: 1/2 item-1\nRaft-Part: 2/2 item-2\nRaft-Task: r1/t',
+  );
+  expect(stacked[0].parts.map(({ neededBy }) => neededBy)).toEqual([['item-2'], undefined]);
   expect(await findCommitBelow(repository.place, { commit, taskId: 't' })).toBe(base);
 });
 

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { findReference } from '#work/attempt/delivery/item-references.ts';
+
+test.each([
+  { why: 'a remote is its repository', remotes: ['https://github.com/Acme/app'], reference: '#12' },
+  {
+    why: 'a fork has it as upstream',
+    remotes: ['git@github.com:me/app.git', 'git@github.com:acme/app.git'],
+    reference: '#12',
+  },
+  { why: 'it is in another repository', remotes: ['https://github.com/not-acme/app.git/'], reference: 'acme/app#12' },
+])('an issue is $reference if $why', ({ reference, remotes }) => {
+  expect(findReference({ id: 'item-12', source: 'acme/app#12' }, { remotes, text: '' })).toBe(reference);
+});
+
+test.each([
+  { why: 'its heading has that', text: '## #120 Other\n## Issue #12: Dates', reference: '#12' },
+  { why: 'its list entry has a key', text: '- [ ] **APP-12** Dates', reference: 'APP-12' },
+  { why: 'its heading has a number, which GitHub must not link', text: '### 12. Dates', reference: 'ticket 12' },
+  { why: 'it is called so', text: 'Ticket 12: Dates', reference: 'ticket 12' },
+  { why: 'its heading has no number', text: '## Dates\nThey fail since #12.\n12. Run it.' },
+])('a ticket is $reference if $why', ({ reference, text }) => {
+  expect(findReference({ id: 'item-12' }, { remotes: [], text })).toBe(reference);
+});
