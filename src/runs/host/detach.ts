@@ -7,7 +7,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunEvent } from '../record/events.ts';
-import { detach, reportFailure, reportStart, reportWarning } from './detached-process.ts';
+import { detach, type HostProcess, reportFailure, reportStart, reportWarning } from './detached-process.ts';
 import { executeRun } from './lifecycle.ts';
 import type { RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
@@ -37,7 +37,7 @@ export async function startUnattended(
 }
 
 /**
- * Starts a detached process that hosts the run, and returns the run once its tasks are in the log.
+ * Hosts the run in a detached process, which is new unless it is `started`, and returns the run once its tasks are in the log.
  *
  * @throws SwarmError the error of the host, if it fails before that.
  */
@@ -45,9 +45,10 @@ export async function detachRun(
   run: PlannedRun,
   { review, ...options }: RunOptions,
   context: RunContext,
+  started?: HostProcess,
 ): Promise<RunJson> {
   const sent = review && { by: review.by, decisions: [...review.decisions] };
-  await detach(run.key, { run, options, ...present({ review: sent }) } satisfies RunJob, context);
+  await detach(run.key, { run, options, ...present({ review: sent }) } satisfies RunJob, context, started);
   return (await new Catalog(context).run(run.key)).run;
 }
 

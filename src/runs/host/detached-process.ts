@@ -1,7 +1,11 @@
 /** Starts the process `run-host`, and carries its reports until its job has started. */
 
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync } from 'node:fs';
-import { asSwarmError, type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
+import { dirname } from 'node:path';
+import { asSwarmError, type ErrorCode, type ErrorKind, ifSystemError, SwarmError } from '#base/errors/errors.ts';
+import { mkdir, rename } from '#base/shell/files.ts';
 import { spawnOwn } from '#base/shell/own-environment.ts';
 import { sendToParent } from '#base/shell/parent-channel.ts';
 import { hostLogOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
@@ -18,41 +22,66 @@ type HostMessage =
   | { readonly type: 'started' }
   | { readonly type: 'failed'; readonly code: ErrorCode; readonly kind?: ErrorKind; readonly message: string };
 
-/** Sends `job` to a new `run-host` for the run `key`. Resolves after `reportStart`. @throws the error of `reportFailure`. */
-export async function detach(
-  key: string,
-  job: object,
-  context: Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>,
-): Promise<void> {
-  const { cwd, environment, project, warn } = context;
+type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
+
+/** A `run-host` that has been started. */
+export interface HostProcess {
+  readonly child: ChildProcess;
+  readonly logFile: string;
+  /** Resolves when the process has ended, with the error to report if that is too early. */
+  readonly exited: Promise<SwarmError>;
+  send(job: object): void;
+}
+
+/** Starts a `run-host` whose output goes to `logFile`. @throws SwarmError STOPPED */
+export async function spawnHost(logFile: string, { cwd, environment, project, warn }: Context): Promise<HostProcess> {
   // The module is loaded late because it imports the clients of all coding agents, which a run in the foreground does
   // not need.
   const { withoutSession } = await import('#work/executors/variables.ts');
   prepareStateFolder(project.state);
-  const logFile = hostLogOf(runFolderOf(project, key));
   const log = openLog(logFile, 'a', (reason) => warn(`the run has no log file: ${reason}`));
   const spawned = spawnOwn([...RAFT_MANAGER, 'run-host'], log, withoutSession(environment));
   if (log !== 'ignore') closeSync(log);
   if (spawned.kind === 'failed')
     throw new SwarmError('STOPPED', `cannot start the run: ${(await spawned.error).message}`);
   const { child } = spawned;
-  const request: HostRequest = { dir: project.state, cwd, ...job };
-  const outcome = await new Promise<Exclude<HostMessage, { type: 'warning' }>>((resolve) => {
-    child.on('message', (received) => {
-      const message = received as HostMessage;
-      if (message.type === 'warning') warn(message.text);
-      else resolve(message);
+  // The last messages of a process may be read after its exit, but not after the end of its channel.
+  const exited = Promise.all([once(child, 'exit'), once(child, 'disconnect')]).then(
+    ([[code, signal]]) =>
+      new SwarmError('STOPPED', `the host of the run exited with ${describeExit({ code, signal })}; see ${logFile}`),
+  );
+  // If the process has exited, that is reported above.
+  const send = (job: object): void =>
+    void child.send({ dir: project.state, cwd, ...job } satisfies HostRequest, () => undefined);
+  return { child, exited, logFile, send };
+}
+
+/**
+ * Sends `job` to a `run-host` for the run `key`: to `started`, or else to a new one. Resolves after `reportStart`.
+ *
+ * @throws the error of `reportFailure`.
+ */
+export async function detach(key: string, job: object, context: Context, started?: HostProcess): Promise<void> {
+  const logFile = hostLogOf(runFolderOf(context.project, key));
+  if (started !== undefined) await moveLog(started.logFile, { to: logFile }).catch(ifSystemError);
+  const { child, exited, send } = started ?? (await spawnHost(logFile, context));
+  const error = await new Promise<SwarmError | undefined>((resolve) => {
+    child.on('message', (message: HostMessage) => {
+      if (message.type === 'warning') context.warn(message.text);
+      if (message.type === 'started') resolve(undefined);
+      if (message.type === 'failed') resolve(new SwarmError(message.code, message.message, {}, message.kind));
     });
-    child.once('close', (code, signal) => {
-      const message = `the host of the run exited with ${describeExit({ code, signal })}; see ${logFile}`;
-      resolve({ type: 'failed', code: 'STOPPED', message });
-    });
-    // If the process has exited, that is reported above.
-    child.send(request, () => undefined);
+    void exited.then(resolve);
+    send(job);
   });
   if (child.connected) child.disconnect();
   child.unref();
-  if (outcome.type === 'failed') throw new SwarmError(outcome.code, outcome.message, {}, outcome.kind);
+  if (error !== undefined) throw error;
+}
+
+async function moveLog(file: string, { to }: { readonly to: string }): Promise<void> {
+  await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+  await rename(file, to);
 }
 
 function report(message: HostMessage): void {

@@ -14,6 +14,7 @@ import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { replacedError, wasReplaced } from '#swarm/data-dir/running-record.ts';
+import type { BaseTrial } from '../planning/base-trial.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
@@ -46,7 +47,11 @@ export async function executeRun(
   const allowSleep = stayAwake(run.settings, context);
   const returned = new AbortController();
   let notifier: Notifier | undefined;
+  let trial: BaseTrial | undefined;
   try {
+    trial = await takeOverTrial(run, host, context);
+    // The tests of the base need no grace period.
+    stop.signal.addEventListener('abort', () => void trial?.stop());
     if (run.file !== undefined) refreshSchemaCopy(run.file, context.project);
     const stored: Partial<RunOrder> = readRunOrder(folder) ?? {};
     const { notify = stored.notify ?? run.notify, reportFile = stored.reportFile } = options;
@@ -58,7 +63,7 @@ export async function executeRun(
         : openNotifier(notify, { run: basename(run.file ?? run.name), openFilter, warn: context.warn });
     const common = { ...options, onEvent: host.onEvent, signal: stop.signal };
     const halted = whenAborted(host.haltSignal, returned.signal);
-    const port = new RealHostPort({ ...common, context, halted, keep, ...present({ notify, reportFile }) });
+    const port = new RealHostPort({ ...common, context, halted, keep, trial, ...present({ notify, reportFile }) });
     const hosted = await hostRun(await withForgeLogin(run, context.warn), {
       ...common,
       clock: systemClock,
@@ -71,6 +76,7 @@ export async function executeRun(
         host.onEvent(event);
       },
     }).finally(() => host.onEvent({ type: 'stopped' }));
+    await trial?.stop();
     const report = { ...hosted, ...(reportFile !== undefined && { page: { file: reportFile, openFilter } }) };
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
@@ -84,11 +90,25 @@ export async function executeRun(
     await notifier?.end(run.duty === 'stand-in' ? undefined : { state: 'failed', summary: messageOf(error) });
     throw error;
   } finally {
+    await trial?.stop();
     returned.abort();
     allowSleep();
     stop.close();
     unlock();
   }
+}
+
+/** The trial of the base that the run waits for, if any: that of this process, or else a repetition. */
+async function takeOverTrial(
+  run: PlannedRun,
+  { onEvent, trial }: RunHost,
+  context: RunContext,
+): Promise<BaseTrial | undefined> {
+  if (run.settings.trial === undefined) return undefined;
+  const onPhase = (line: string): void => onEvent({ type: 'verify-output', text: `trying the base: ${line}\n` });
+  const listener = { onPhase, warn: context.warn };
+  trial?.reportTo(listener);
+  return trial ?? (await import('../planning/open-trial.ts')).repeatOpenTrial(run, listener, context);
 }
 
 /** The error to report. After the loss of the state directory, a step fails with a symptom such as a closed connection. */

@@ -31,7 +31,7 @@ export async function hostRun(run: PlannedRun, options: HostLoopOptions): Promis
   let tenure: Tenure | undefined;
   while (step.kind !== 'end') {
     if (step.kind === 'start') {
-      const planned = step.takesBack === undefined ? run : takeBack(run, step.takesBack, options);
+      const planned = step.takesBack === undefined ? run : takeBack(tenure?.run ?? run, step.takesBack, options);
       tenure = new Tenure(planned, options, raise);
     }
     // An alarm may change the state while the step is in progress.

@@ -2,7 +2,7 @@
 
 import type { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { CommandFields, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import type { Sharing } from '#consensus/tasks/run/sharing.ts';
@@ -53,6 +53,16 @@ export interface Workplace {
   findReverted(merged: readonly CommitToRevert[]): Promise<readonly string[] | undefined>;
   /** Stores the plan as the log now has it, and warns the user of a shared run if no member could stand in. */
   announce(): Promise<void>;
+  /**
+   * Waits for the trial of the base, calls `record` to put its commands into the log, and returns the run with them. Undefined
+   * if `signal` is aborted first.
+   *
+   * @throws SwarmError BAD_INPUT, with the remedy, if the base fails only because of the sandbox.
+   */
+  settleChecks(
+    record: (checks: SettledChecks) => Promise<unknown>,
+    signal: AbortSignal,
+  ): Promise<PlannedRun | undefined>;
   /** Takes the workers off their tasks, lands the result, and cleans up. `ending` is called once the workers have let go. */
   land(ending: () => RunEnding, tasks: readonly TaskJson[]): Promise<LandingEnd>;
   /** Copies the run out of its private log, if it has one. */
@@ -62,6 +72,8 @@ export interface Workplace {
   /** The path of the run's checkout, if the run still needs it and it no longer exists. */
   missingCheckout(): string | undefined;
 }
+
+export type SettledChecks = Omit<CommandFields['settle-checks'], keyof RunFence>;
 
 export interface WriterRequest {
   readonly message: string;

@@ -3,6 +3,7 @@
 import type { Clock } from '#base/time/clock.ts';
 import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
+import type { BaseTrial } from '../planning/base-trial.ts';
 import type { RunListener } from '../record/events.ts';
 import type { HostPort } from './port.ts';
 import type { UserDecisions } from './start.ts';
@@ -29,12 +30,14 @@ export interface RunHost {
   /** Kills the workers without a grace period. The run can still be resumed. */
   readonly haltSignal: AbortSignal;
   readonly onEvent: RunListener;
+  /** The trial of the base, if this process has started it. The run takes it over. */
+  readonly trial?: BaseTrial | undefined;
 }
 
 /** Everything that the loop of a host uses. The simulator passes its own port and clock. */
 export interface HostLoopOptions
   extends Pick<RunOptions, 'budget' | 'isAttended' | 'review'>,
-    Omit<RunHost, 'haltSignal'> {
+    Pick<RunHost, 'onEvent' | 'signal'> {
   readonly port: HostPort;
   readonly clock: Clock;
   /** Returns a random number in [0, 1). Default: `Math.random`. */

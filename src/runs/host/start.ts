@@ -51,6 +51,7 @@ function startCommand(run: PlannedRun, { admission, budget }: RunStartOptions): 
     settings: admission.settings,
     leaseMs: settings.roster.leaseMs,
     ...present({ attachments, base, file, goal, into, planning, sharesBudget: settings.sharesBudget, sharing }),
+    ...(settings.trial && { isOnTrial: true as const }),
   };
   const paused = present({ paused: whyStartsPaused(run) });
   return { kind: 'start-run', key, name, taken, plan, adopt, ...limitsAtStart(run, budget), ...paused };

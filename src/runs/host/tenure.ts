@@ -1,6 +1,6 @@
 /** The steps of a host from its start in the log to the stop of its workers. They use only the log and the port. */
 
-import { ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
+import { hasCode, ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
 import type { OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
@@ -19,7 +19,7 @@ import { type CheckAccess, planDueRemoval, recordIssueChanges, renewCheck, start
 import type { Alarm, AlarmEffect } from './machine/state.ts';
 import { RunMonitor } from './monitor.ts';
 import { OutageWatch } from './outage-watch.ts';
-import type { RunConnection, Workplace } from './port.ts';
+import type { RunConnection, SettledChecks, Workplace } from './port.ts';
 import type { HostLoopOptions } from './run-options.ts';
 import { renewHostLease } from './shared-host.ts';
 import { type PushOptions, queueTasks, recordStart, shareBases, whyStartsPaused } from './start.ts';
@@ -39,7 +39,7 @@ const SHORT_TIMEOUT = { timeoutMs: 2_000 } as const;
 
 /** Executes the `TenureSteps`, and reports each `Alarm` to the state machine. */
 export class Tenure implements TenureSteps {
-  readonly #run: PlannedRun;
+  #run: PlannedRun;
   readonly #options: HostLoopOptions;
   readonly #raise: (alarm: Alarm) => AlarmEffect;
   readonly #workplace: Workplace;
@@ -54,6 +54,9 @@ export class Tenure implements TenureSteps {
   #endLease: (() => void) | undefined;
   /** The latest update of the result before the run closes. */
   #preparing: Promise<void> | undefined;
+  /** Resolves when the trial of the base has ended or is no longer waited for. Until then the commands of `#run` may change. */
+  #trial: Promise<void> | undefined;
+  readonly #closing = new AbortController();
   #stopReason: string | undefined;
 
   constructor(run: PlannedRun, options: HostLoopOptions, raise: (alarm: Alarm) => AlarmEffect) {
@@ -94,6 +97,11 @@ export class Tenure implements TenureSteps {
     });
   }
 
+  /** The plan, with the commands that the trial of the base has settled. */
+  get run(): PlannedRun {
+    return this.#run;
+  }
+
   async start(): Result<'start'> {
     const { budget, clock, signal } = this.#options;
     const interrupt = (): void => this.#alarm({ kind: 'interrupted' });
@@ -131,6 +139,8 @@ export class Tenure implements TenureSteps {
 
   async close(): Result<'close'> {
     const { client, held, store } = this.#log;
+    this.#closing.abort();
+    await this.#trial;
     await this.#recordReason(this.#stopReason);
     const isComplete = await closeOrStop(client, held);
     // Landing releases the tasks that are still running, so their states are read before that.
@@ -172,6 +182,7 @@ export class Tenure implements TenureSteps {
   }
 
   async shutDown(): Promise<void> {
+    this.#closing.abort();
     this.#outages.close();
     this.#monitor.close();
     this.#onEvent({ type: 'stopping' });
@@ -233,7 +244,23 @@ export class Tenure implements TenureSteps {
     if (whyStartsPaused(run) !== undefined) await client.execute({ kind: 'resume' }, LONG_TIMEOUT);
     await this.#workplace.announce();
     this.#onEvent({ type: 'started', runId, folder });
+    if (run.settings.trial !== undefined) this.#trial = this.#settleChecks();
     await this.#monitor.follow();
+  }
+
+  /** Records the outcome of the trial of the base, for which the merge queue waits. After a stop, the next host does that. */
+  async #settleChecks(): Promise<void> {
+    const { client, held } = this.#log;
+    const record = (checks: SettledChecks) =>
+      client.execute({ kind: 'settle-checks', ...held, ...checks }, LONG_TIMEOUT);
+    try {
+      const signal = AbortSignal.any([this.#stopping.signal, this.#closing.signal]);
+      this.#run = (await this.#workplace.settleChecks(record, signal)) ?? this.#run;
+    } catch (error) {
+      if (hasCode(error, 'BAD_INPUT')) this.#alarm({ kind: 'obstructed', reason: error.message });
+      // The monitor learns by itself that the run was cancelled, or has another host.
+      else if (!hasCode(error, 'STALE_FENCE')) this.#monitor.fail(error);
+    }
   }
 
   /**
@@ -242,6 +269,8 @@ export class Tenure implements TenureSteps {
    */
   async #prepareLanding(settled: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([this.#stopping.signal, settled]);
+    await Promise.race([this.#trial, whenAborted(signal)]);
+    if (this.#run.settings.trial !== undefined) return;
     await this.#workplace.readTarget(signal);
     await recordIssueChanges(this.#checkAccess, this.#run, this.#log.held);
     const task = (await planDueRemoval(this.#checkAccess, this.#run)) ?? (await this.#workplace.updateResult(signal));

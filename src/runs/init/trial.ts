@@ -13,7 +13,7 @@ import { detectCommands } from '../config/detect/commands.ts';
 import { warnOfSharedModules } from '../config/maven-modules.ts';
 import { allowProjectFile, type ProjectFile, readProjectFile } from '../config/project-file.ts';
 import { trialTaskFile } from '../config/trial-task.ts';
-import { searchOtherCommands } from '../planning/other-commands.ts';
+import { findOtherCommands } from '../planning/other-commands.ts';
 import type { RunContext } from '../record/context.ts';
 import { type CheckTrialOptions, type TrialFailure, tryChecks } from '../result/try-checks.ts';
 import { withCommands } from './file-text.ts';
@@ -62,7 +62,7 @@ async function replaceCommands(
 ): Promise<{ readonly file: ProjectFile; readonly replaced: readonly DetectedSetting[] } | undefined> {
   if (choices.length === 0) return undefined;
   const [{ environment }, repository] = [context, await findRepository(context.cwd)];
-  const search = searchOtherCommands(failure, {
+  const replaced = await findOtherCommands(failure, {
     environment,
     detect: (variants) => detectCommands(repository, environment, variants),
     isReplaceable: ({ value, what }) =>
@@ -72,13 +72,10 @@ async function replaceCommands(
     findFailure: (some) =>
       tryCommands({ ...file, keys: present({ ...file.keys, ...toCommandKeys(some) }) }, options, context),
   });
-  for await (const { choices: replaced, passed } of search) {
-    if (!passed || (await readProjectFile(file.path))?.sha256 !== file.sha256) continue;
-    writeFileSync(file.path, withCommands(readFileSync(file.path, 'utf8'), replaced));
-    const written = await readProjectFile(file.path);
-    return written && { file: written, replaced };
-  }
-  return undefined;
+  if (replaced === undefined || (await readProjectFile(file.path))?.sha256 !== file.sha256) return undefined;
+  writeFileSync(file.path, withCommands(readFileSync(file.path, 'utf8'), replaced));
+  const written = await readProjectFile(file.path);
+  return written && { file: written, replaced };
 }
 
 type Commands = Pick<ProjectFile, 'keys'> & Partial<Pick<ProjectFile, 'path'>>;
@@ -104,11 +101,11 @@ export async function tryCommands(
       warn(note);
     const [task] = inWorktrees(trialTaskFile(keys), { run: 'trial', base: checked.base }).tasks;
     invariant(task !== undefined, 'the trial has a task');
-    const outcome = await tryChecks({ ...checked, task }, options, context).finally(() =>
+    const tried = await tryChecks({ ...checked, task }, options, context).finally(() =>
       discardTrials(checked.repository),
     );
-    if (outcome.kind === 'failed') return outcome.failure;
-    if (outcome.notice !== undefined) warn(outcome.notice);
+    if (tried.kind === 'failed') return tried.failure;
+    if (tried.outcome.notice !== undefined) warn(tried.outcome.notice);
     return undefined;
   } catch (error) {
     options.signal.throwIfAborted();

@@ -5,12 +5,6 @@ import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { Variant } from '../config/detect/ecosystem.ts';
 import type { TrialFailure } from '../result/try-checks.ts';
 
-/** Commands that differ from the usual ones. They are about to be tried, unless they have `passed`. */
-export interface OtherCommands {
-  readonly choices: readonly DetectedSetting[];
-  readonly passed?: true;
-}
-
 interface Search {
   readonly environment: NodeJS.ProcessEnv;
   detect(variants: readonly Variant[]): Promise<readonly DetectedSetting[]>;
@@ -19,24 +13,26 @@ interface Search {
   findFailure(choices: readonly DetectedSetting[]): Promise<TrialFailure | undefined>;
 }
 
-/** Yields each candidate before its trial, and the one that passes again. Each variant that is tried keeps those before it. */
-export async function* searchOtherCommands(failure: TrialFailure, search: Search): AsyncGenerator<OtherCommands> {
-  if (failure.isBlocked) return;
+/** Returns the first commands that pass, as far as they differ from the usual ones. Each variant keeps those before it. */
+export async function findOtherCommands(
+  failure: TrialFailure,
+  search: Search,
+): Promise<readonly DetectedSetting[] | undefined> {
+  if (failure.isBlocked) return undefined;
   const usual = await search.detect([]);
   const seen = new Set<Variant>();
   let latest = { failure, variants: [] as readonly Variant[], choices: [] as readonly DetectedSetting[] };
   for (;;) {
     const variant = variantsFor(latest.failure, search).find((one) => !seen.has(one));
-    if (variant === undefined) return;
+    if (variant === undefined) return undefined;
     seen.add(variant);
     const variants = [...latest.variants, variant];
     const choices = (await search.detect(variants)).filter((choice) => !includesCommand(usual, choice));
     const isNew = choices.some((choice) => !includesCommand(latest.choices, choice));
     const replaced = usual.filter(({ what }) => choices.some((choice) => choice.what === what));
     if (!isNew || !replaced.every(search.isReplaceable)) continue;
-    yield { choices };
     const next = await search.findFailure(choices);
-    if (next === undefined) return yield { choices, passed: true };
+    if (next === undefined) return choices;
     latest = { failure: next, variants, choices };
   }
 }

@@ -32,6 +32,7 @@ import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { possibleRoots } from '#work/worktree/checkout/directory-names.ts';
 import { defaultRoot } from '#work/worktree/checkout/worktree-root.ts';
+import type { DetectedSetting } from '../config/detect/choice.ts';
 import {
   existingPath,
   findCheckout,
@@ -78,6 +79,16 @@ const merging = z.pipe(
 );
 const startKeys = storedFields<StartFields>(Object.fromEntries(FIXED_KEYS.map((key) => [key, FILE_ONLY[key]])));
 const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.map((key) => [key, KEYS[key]])));
+const texts = z.readonly(z.array(z.string()));
+const choices: z.ZodMiniType<readonly DetectedSetting[]> = z.array(
+  z.object({
+    what: z.enum(['client', 'setup', 'verify']),
+    value: z.nullable(z.string()),
+    reason: z.string(),
+    source: z.exactOptional(z.enum(['request', 'project-file'])),
+    ci: z.exactOptional(z.object({ checks: texts, others: texts })),
+  }),
+);
 
 const schema = z.object({
   roster: z.unknown(),
@@ -110,6 +121,8 @@ const schema = z.object({
   fileSha256: z.exactOptional(z.string()),
   /** The id of the plan that the task file had when the run started, if it had one. */
   planId: z.exactOptional(z.string()),
+  /** Present until the trial of the base has ended: the commands that it began with, and those that replace them meanwhile. */
+  trial: z.exactOptional(z.object({ detected: choices, provisional: choices })),
   /** Set if a function executes the tasks, so that only a program can resume the run. */
   isEmbedded: z.exactOptional(z.literal(true)),
   /**

@@ -7,14 +7,19 @@ import { OutputTail } from '#base/shell/output.ts';
 import { present } from '#base/values/present.ts';
 import { asPath, listText } from '#base/values/text.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import type { RunPlace } from '#work/git/place.ts';
+import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
+import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { confinementOf } from '#work/executors/trust/task-confinement.ts';
+import type { RunPlace, Worktree } from '#work/git/place.ts';
+import { checkVerify } from '#work/merge-queue/check.ts';
 import { firstLine } from '#work/merge-queue/output.ts';
-import type { CheckPhase, PassedCheck } from '#work/merge-queue/port.ts';
+import { takeOutcome } from '#work/merge-queue/passes.ts';
+import type { CheckOutcome, CheckPhase, PassedCheck } from '#work/merge-queue/port.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { newFiles } from '#work/worktree/commit/stage.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { leaveTrialCheckout, withDisposablePlace } from '#work/worktree/planning-checkout.ts';
+import { taskEnvironment } from '#work/worktree/steps/task-environment.ts';
 import type { RunContext } from '../record/context.ts';
 import { verifyOnce } from './verify-commit.ts';
 
@@ -33,12 +38,26 @@ export interface CheckTrialOptions {
   onPhase(line: string): void;
   /** Whether the user has just read the commands. `onPhase` then names them without quoting them. */
   readonly areShown?: boolean;
+  /** Called when `setup` has passed. */
+  onVerify?(): void;
+  /** Further commands. After a pass each runs alone, in the checkout as `verify` has left it. */
+  readonly checks?: readonly string[];
 }
 
-/** The settings that `tryChecks` uses for a task. Without a `verify`, a check would not run `setup` either. */
-export function withSomeVerify(worktree: WorktreeSpec): WorktreeSpec {
+/** `outcome` is what the merge queue would have found. A failure that is not that of a command, such as an outage, has none. */
+type TriedChecks =
+  /** `checks` has those that pass and change no tracked file. `outcome` includes their time. */
+  | { readonly kind: 'passed'; readonly outcome: PassedCheck; readonly checks: readonly string[] }
+  | { readonly kind: 'failed'; readonly outcome?: CheckOutcome; readonly failure: TrialFailure };
+
+type Context = Pick<RunContext, 'environment' | 'project' | 'warn'>;
+
+/** A task as `tryChecks` checks it. Without a `verify`, a check would not run `setup` either. */
+export function toTriedTask({ worktree, ...task }: TaskSpec): CheckedTask {
+  invariant(worktree !== undefined, 'a tried task has a worktree');
   const { testReport: _ofVerify, ...others } = worktree;
-  return worktree.verify === undefined ? { ...others, verify: 'true' } : worktree;
+  const tried = worktree.verify === undefined ? { ...others, verify: 'true' } : worktree;
+  return { ...task, taskId: qualifiedId(worktree.run, task.id), attempts: 1, worktree: tried };
 }
 
 /**
@@ -49,26 +68,31 @@ export function withSomeVerify(worktree: WorktreeSpec): WorktreeSpec {
  */
 export async function tryChecks(
   { base, repository, root, task }: Omit<CheckedRepository, 'notes'> & { readonly task: TaskSpec },
-  { areShown, onPhase, signal }: CheckTrialOptions,
-  { environment, project, warn }: Pick<RunContext, 'environment' | 'project' | 'warn'>,
-): Promise<PassedCheck | { readonly kind: 'failed'; readonly failure: TrialFailure }> {
-  const { worktree } = task;
-  invariant(worktree !== undefined, 'a tried task has a worktree');
+  options: CheckTrialOptions,
+  context: Context,
+): Promise<TriedChecks> {
+  const { areShown, onPhase, onVerify, signal } = options;
+  const { environment, project, warn } = context;
+  const triedTask = toTriedTask(task);
+  const { worktree } = triedTask;
+  // What an earlier trial has left for a merge queue must not answer for this one.
+  await takeOutcome({ repository }, { commit: base, task: triedTask });
   // The output of `setup` is collected here, because the error for an outage does not include it.
   const setupOutput = new OutputTail();
   let phase: CheckPhase = worktree.setup === undefined ? 'verify' : 'setup';
   const onCommand = (next: CheckPhase): void => {
     phase = next;
-    const command = worktree[next];
+    if (next === 'verify') onVerify?.();
+    const command = task.worktree?.[next];
     if (command === undefined) return;
     const quoted = next === 'setup' ? firstLine(command) : command.trimEnd();
     onPhase(areShown ? `running ${next}` : `${next}: ${quoted}`);
   };
   const onWait = (reason: string | undefined): unknown => reason !== undefined && onPhase(reason);
-  const outcome = await withDisposablePlace({ commit: base, repository, root, signal, warn }, async (place) => {
+  const tried = await withDisposablePlace({ commit: base, repository, root, signal, warn }, async (place) => {
     const checked = await verifyOnce(base, {
       place,
-      task: { ...task, worktree: { ...withSomeVerify(worktree), run: place.run } },
+      task: { ...task, worktree: { ...worktree, run: place.run } },
       environment,
       stateDir: project.state,
       verifyJobs: undefined,
@@ -79,36 +103,75 @@ export async function tryChecks(
       onTurn: onWait,
       onWait,
     });
-    if (checked.kind === 'passed') await warnOfOutput(place, warn).catch(ifSwarmError);
+    const concluded =
+      checked.kind === 'failed'
+        ? describeFailure(checked, phase)
+        : await concludePass(checked, { ...options, place, task }, context);
     await leaveTrialCheckout(place);
-    return checked;
-  }).catch((error: unknown) => {
+    return concluded;
+  }).catch((error: unknown): TriedChecks => {
     if (!(error instanceof SwarmError)) throw error;
     if (outageOfError(error)?.cause === 'sandbox')
-      return { kind: 'failed', failure: { reason: error.message, output: '', isBlocked: true } } as const;
+      return { kind: 'failed', failure: { phase, reason: error.message, output: '', isBlocked: true } };
     const advice =
       networkErrorIn(setupOutput.text) === undefined ? '' : '; check the network, and your proxy and registry settings';
-    return { kind: 'failed', failure: { reason: `${error.message}${advice}`, output: setupOutput.text } } as const;
+    return { kind: 'failed', failure: { phase, reason: `${error.message}${advice}`, output: setupOutput.text } };
   });
   signal.throwIfAborted();
-  if (outcome.kind === 'passed') return outcome;
-  const { failure } = outcome;
-  const isBlocked = 'isBlocked' in failure || undefined;
-  return {
-    kind: 'failed',
-    failure: { phase, reason: failure.reason, output: failure.output, ...present({ isBlocked }) },
-  };
+  return tried;
 }
 
-/** Names the files that `verify` has left in the checkout of `place`, and that a task would commit as its agent's. */
-async function warnOfOutput(place: RunPlace, warn: RunContext['warn']): Promise<void> {
+function describeFailure(checked: Exclude<CheckOutcome, PassedCheck>, phase: CheckPhase): TriedChecks {
+  const { output, reason, whole } = checked.failure;
+  // The queue compares failures by their reason without its advice.
+  const outcome = { ...checked, failure: { ...checked.failure, reason: whole?.reason ?? reason } };
+  return { kind: 'failed', outcome, failure: { phase, reason, output } };
+}
+
+/** Examines the checkout of `place` as a passing `verify` has left it, and runs each of the `checks` there. */
+async function concludePass(
+  pass: PassedCheck,
+  {
+    checks = [],
+    onPhase,
+    place,
+    signal,
+    task,
+  }: CheckTrialOptions & { readonly place: RunPlace; readonly task: TaskSpec },
+  { environment, project, warn }: Context,
+): Promise<TriedChecks> {
   const checkout = await openCheckout(place);
   try {
-    const files = await newFiles(checkout, undefined);
-    if (files.length === 0) return;
-    const risk = 'An agent that runs your tests may commit them; add them to .gitignore, and commit that';
-    warn(`verify creates files that git does not ignore: ${listText(files.map(asPath), 3)}. ${risk}`);
+    await warnOfOutput(checkout, warn).catch(ifSwarmError);
+    const passed: string[] = [];
+    let { durationMs = 0 } = pass;
+    for (const command of checks) {
+      onPhase(`check of CI: ${command}`);
+      const outcome = await checkVerify(checkout, command, {
+        confinement: confinementOf(task, { environment, swarmRoot: project.state, workspace: place.repository }),
+        environment: taskEnvironment(task, environment, checkout),
+        jobs: undefined,
+        onOutput: () => undefined,
+        signal,
+        ...present({ directory: task.worktree?.directory }),
+      });
+      if (outcome.kind === 'failed') onPhase(outcome.failure.reason);
+      else if (outcome.notice !== undefined) onPhase('it changes tracked files');
+      else {
+        passed.push(command);
+        durationMs += outcome.durationMs ?? 0;
+      }
+    }
+    return { kind: 'passed', outcome: { ...pass, durationMs }, checks: passed };
   } finally {
     checkout.release();
   }
+}
+
+/** Names the files that `verify` has left in the checkout, and that a task would commit as its agent's. */
+async function warnOfOutput(checkout: Worktree, warn: RunContext['warn']): Promise<void> {
+  const files = await newFiles(checkout, undefined);
+  if (files.length === 0) return;
+  const risk = 'An agent that runs your tests may commit them; add them to .gitignore, and commit that';
+  warn(`verify creates files that git does not ignore: ${listText(files.map(asPath), 3)}. ${risk}`);
 }

@@ -7,6 +7,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
 import { detachRun } from '#runs/host/detach.ts';
+import type { HostedTrial } from '#runs/host/detached-trial.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import { hasSucceeded, type RunReport, reportJson } from '#runs/host/report.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
@@ -60,18 +61,24 @@ function runOptionsOf(flags: RunFlags, review?: UserDecisions): RunOptions {
 /** Executes a run, shows its progress and report, and sets the exit code. With `--detach`, only starts it. */
 export async function startRun(run: PlannedRun, invocation: Invocation, review?: UserDecisions): Promise<void> {
   await sayAgentFiles(run, invocation);
-  return startShownRun(run, invocation, review);
+  return startShownRun(run, invocation, { review });
 }
 
 /** Starts a run whose agent files and their notices the caller has already shown. */
-export async function startShownRun(run: PlannedRun, invocation: Invocation, review?: UserDecisions): Promise<void> {
+export async function startShownRun(
+  run: PlannedRun,
+  invocation: Invocation,
+  { review, trial }: { readonly review?: UserDecisions | undefined; readonly trial?: HostedTrial | undefined },
+): Promise<void> {
   const { context, flags } = invocation;
   const options = runOptionsOf(flags, review);
   if (!flags.detach) {
-    const report = await hostInTerminal(run, invocation, (host) => executeRun(run, options, host, context));
+    const report = await hostInTerminal(run, invocation, (host) =>
+      executeRun(run, options, { ...host, trial }, context),
+    );
     return report.toFollow && followAfter(report, invocation);
   }
-  const started = await detachRun(run, options, context);
+  const started = await detachRun(run, options, context, trial?.host);
   const verb = run.resumedIn === undefined ? 'started' : 'resumed';
   printResult(flags, publicRun(started), () => detachedLines(started, { command: ownCommand(), verb }));
 }

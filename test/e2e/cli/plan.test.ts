@@ -80,7 +80,7 @@ test('--run --yes warns once, keeps the plan of the user, and works again on the
     expect(exitCode, stderr + stdout).toBe(0);
     expect(`${stderr}${stdout}`.match(/uncommitted changes in .*/g)).toEqual(['uncommitted changes in notes.txt']);
     expect(stderr).toContain('the new plan is in plan-2.yaml');
-    expect(stdout).toMatch(/verify +npm run build && npm test +\(script "build".*which passes\n.*running /s);
+    expect(stdout + stderr).toMatch(/us(?:es|ing) --verify 'npm run build && npm test'/);
   }
   expect(repository.git('ls-files', '*.txt')).toBe('monday.txt\ntuesday.txt');
   expect(repository.git('status', '--porcelain')).toBe('?? notes.txt\n?? plan-2.yaml\n?? plan.yaml');

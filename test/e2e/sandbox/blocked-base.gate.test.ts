@@ -94,6 +94,23 @@ test.each(['setup', 'verify'])('a run stops for its %s, and is resumed with the 
   expect(JSON.parse(resumed.stdout).tasks).toMatchObject([{ merged: true }]);
 });
 
+test('a run that has started during its trial stops with the remedy, and tries again when it is resumed', async () => {
+  // The tests end only once the run has started, so it is not the planning that they stop.
+  const { home, repository } = makeShop(
+    'until git branch | grep -q raft/; do sleep 0.1; done; mkdir -p ~/.shopcache; touch ~/.shopcache/a',
+  );
+  const project = openProject({ HOME: home });
+  const cli = (...args: readonly string[]) => project.run(args, { cwd: repository.top });
+  const planner = `exec: cat ${project.write('plan.json', '{"tasks": [{"id": "a", "prompt": "Write."}]}')}`;
+  const agents = ['--planner', planner, '--executor', 'exec: touch a.txt', '--agents', '1', '--no-review'];
+  const stopped = await cli('plan', 'goal', '--run', '--yes', '--verify', 'bash -e check.sh', ...agents);
+  const [key] = /stopping the run: .*(sandboxPaths: \[.*?\])/.exec(stopped.stderr)?.slice(1) ?? [];
+  expect([stopped.exitCode, key], stopped.stderr).toEqual([1, 'sandboxPaths: ["~/.shopcache"]']);
+  write(repository.top, { 'plan.yaml': `${read(repository.top, 'plan.yaml')}${key}\n` });
+  const resumed = await cli('runs', 'resume', '--json');
+  expect(JSON.parse(resumed.stdout).tasks, resumed.stderr).toMatchObject([{ merged: true }]);
+});
+
 test.each([1, 2])('a run that only %i members work for gets the reason, and no failing base', async (agents) => {
   const swarm = new WorktreeSwarm({ agents, isShared: true, machines: 'several', verify: 'mkdir ~/.new' });
   const reported = Promise.withResolvers<string>();

@@ -1,3 +1,5 @@
+import { shellWord } from '#base/values/shell-word.ts';
+
 /** A setting that was detected, or looked for in vain. */
 export interface DetectedSetting {
   readonly what: 'client' | 'setup' | 'verify';
@@ -27,4 +29,9 @@ export interface CiChecks {
 /** The commands of `choices` by their keys. One that is to be absent is undefined, so that it replaces an earlier value. */
 export function toCommandKeys(choices: readonly DetectedSetting[]): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(choices.map(({ value, what }) => [what, value ?? undefined]));
+}
+
+/** The commands of `choices` as the options that would set them. */
+export function describeChoices(choices: readonly DetectedSetting[]): string {
+  return choices.map(({ value, what }) => `--${what} ${shellWord(value ?? '')}`).join(' ');
 }

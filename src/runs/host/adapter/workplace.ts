@@ -1,10 +1,12 @@
 /** The workers, the clone and the directory of a run on a real machine, during one tenure of its host. */
 
 import { existsSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { hasUsageCode, ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
 import { rmSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { createTimeline, timelinePath } from '#base/state/timeline.ts';
+import { whenAborted } from '#base/time/abortable-wait.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -28,6 +30,7 @@ import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import { repairSharedState } from '#work/worktree/shared-state/guard.ts';
 import type { Lander } from '../../land/landing.ts';
 import { isInterrupted, landingOf, type RunEnding } from '../../land/landing-outcome.ts';
+import type { BaseTrial } from '../../planning/base-trial.ts';
 import { runBudgetWarnings } from '../../prepare/budget-warnings.ts';
 import { placeRun, type RunPlacement } from '../../prepare/placement.ts';
 import type { PlannedRun } from '../../prepare/plan.ts';
@@ -36,7 +39,7 @@ import { subscribe } from '../../read/watch.ts';
 import type { RunContext } from '../../record/context.ts';
 import type { RunEvent, RunListener } from '../../record/events.ts';
 import { hostWaitOptions, LONG_TIMEOUT } from '../../record/host-wait.ts';
-import { worktreesOf } from '../../record/settings.ts';
+import { encodeSettings, worktreesOf } from '../../record/settings.ts';
 import { fetchRunResult } from '../../result/shared-result.ts';
 import { chooseSharing, isShared, memberSwarmFor } from '../../submit/sharing.ts';
 import { planCheck } from '../check-task.ts';
@@ -46,6 +49,7 @@ import type {
   Admission,
   HostClient,
   LandingEnd,
+  SettledChecks,
   Workplace,
   WorkplaceOptions,
   WriterAnswer,
@@ -63,6 +67,8 @@ export interface HostResources extends Pick<RunOptions, 'keep' | 'notify' | 'rep
   readonly context: RunContext;
   /** Resolves when the workers are to be killed without a grace period. */
   readonly halted: Promise<void>;
+  /** Present if the run has started before the end of its trial. */
+  readonly trial?: BaseTrial | undefined;
 }
 
 /** The processes of a host and its connection to them. */
@@ -77,7 +83,7 @@ const loadLanding = () => import('../../land/landing.ts');
 
 export class RealWorkplace implements Workplace {
   readonly planCheck = planCheck;
-  readonly #run: PlannedRun;
+  #run: PlannedRun;
   readonly #options: HostResources & WorkplaceOptions;
   readonly #folder: SwarmFolder;
   #launch: Launch | undefined;
@@ -194,6 +200,25 @@ export class RealWorkplace implements Workplace {
       .then((run) => nightWarning(client.unscoped, run, { settings, signal }))
       .catch(ifSwarmError);
     if (warning !== undefined) context.warn(warning);
+  }
+
+  async settleChecks(
+    record: (checks: SettledChecks) => Promise<unknown>,
+    signal: AbortSignal,
+  ): Promise<PlannedRun | undefined> {
+    const { context, trial } = this.#options;
+    const verdict = await Promise.race([trial?.ended, whenAborted(signal)]);
+    if (!verdict) return undefined;
+    const { settleRun } = await import('../../planning/open-trial.ts');
+    const { change, run } = await settleRun(this.#run, verdict.choices, context);
+    const settings = encodeSettings(context.project, run.key, run.settings);
+    await record({ ...change, settings, ...present({ uncheckedCi: run.goal?.uncheckedCi }) });
+    this.#run = run;
+    this.#saveOrder(tasksInRun(run, this.#runId));
+    // A lander takes the commands of its tasks from the settings with which it was opened.
+    if (this.#landing !== undefined && !isDeepStrictEqual(change.before, change.after))
+      await this.#openLander(this.#landing.store);
+    return run;
   }
 
   async land(endingNow: () => RunEnding, stopped: readonly TaskJson[]): Promise<LandingEnd> {

@@ -5,6 +5,8 @@ import { detachFollower, type FollowJob, followDetached } from '#runs/follow/det
 import { afterFollowing } from '#runs/follow/start.ts';
 import { hostDetached, type RunJob, UNATTENDED } from '#runs/host/detach.ts';
 import { type HostRequest, reportFailure } from '#runs/host/detached-process.ts';
+import { awaitRunAfterTrial, type TrialJob } from '#runs/host/detached-trial.ts';
+import type { RunHost } from '#runs/host/run-options.ts';
 import { planFollowing, planTakeover, type TakeoverJob } from '#runs/machines/takeover.ts';
 import { Project } from '#runs/project/project.ts';
 import type { RunContext } from '#runs/record/context.ts';
@@ -22,9 +24,10 @@ export function defineRunHost(command: Command): void {
     // A full disk must not stop the run.
     for (const stream of [process.stdout, process.stderr])
       stream.removeAllListeners('error').on('error', () => undefined);
-    const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob | TakeoverJob>];
+    const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob | TakeoverJob | TrialJob>];
     const context = { ...(await runContext({ dir: request.dir })), cwd: request.cwd };
-    const job = 'takeover' in request ? await jobFor(request, context).catch(reportFailure) : request;
+    const job = await jobFor(request, context).catch(reportFailure);
+    if (job === undefined) return;
     if ('follow' in job) {
       const run = await new Project(context).run(job.key);
       const status = await followInTerminal((host) => followDetached(run, job.follow, host), {});
@@ -33,14 +36,19 @@ export function defineRunHost(command: Command): void {
       return;
     }
     const { run, toFollow } = await hostInTerminal(job.run, { context, flags: { verbose: true } }, (host) =>
-      hostDetached(job, host, context),
+      hostDetached(job, { ...host, trial: job.trial }, context),
     );
     // In a new process, because the directory of the run is removed, and with it the file of this one's output.
     if (toFollow !== undefined) await detachFollower(await new Project(context).run(run.key), toFollow);
   });
 }
 
-async function jobFor(request: TakeoverJob, context: RunContext): Promise<RunJob | FollowJob> {
+async function jobFor(
+  request: RunJob | FollowJob | TakeoverJob | TrialJob,
+  context: RunContext,
+): Promise<(RunJob & Pick<RunHost, 'trial'>) | FollowJob | undefined> {
+  if ('trial' in request) return awaitRunAfterTrial(request, context);
+  if (!('takeover' in request)) return request;
   if (request.takeover.duty === 'follow') return planFollowing(request, context);
   return { run: await planTakeover(request, context), options: UNATTENDED };
 }

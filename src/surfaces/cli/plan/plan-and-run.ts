@@ -2,20 +2,23 @@
 
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
+import { sleep, whenAborted } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { readTaskText } from '#definitions/task-file/task-file.ts';
 import { describeUncheckedCi } from '#runs/config/detect/ci-checks.ts';
-import { type BaseTrial, type BaseVerdict, startBaseTrial } from '#runs/planning/base-trial.ts';
+import { type HostedTrial, startDetachedTrial } from '#runs/host/detached-trial.ts';
+import { type BaseTrial, startBaseTrial } from '#runs/planning/base-trial.ts';
+import { type BaseVerdict, trialOrderOf } from '#runs/planning/check-search.ts';
 import { deliveryWarnings } from '#runs/planning/delivery.ts';
 import type { GoalPlan, GoalRequest, PlanDraft } from '#runs/planning/goal-plan.ts';
+import { withOpenTrial } from '#runs/planning/open-trial.ts';
 import { withCommands } from '#runs/planning/plan-file.ts';
 import { readPlan } from '#runs/planning/read-plan.ts';
 import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import type { RunContext } from '#runs/record/context.ts';
-import { discardTrials } from '#work/worktree/planning-checkout.ts';
 import { EXIT, Interrupts, warn } from '../exit.ts';
 import { askText, confirm } from '../prompt.ts';
 import { tableOptions } from '../reach.ts';
@@ -32,27 +35,34 @@ import { runSettings } from './run-overview.ts';
 
 /** A shorter wait for the trial needs no explanation. */
 const SILENT_WAIT_MS: Millis = 3_000;
+/** How long a user who has just confirmed the plan waits for its tests. A command that cannot work at all fails that fast. */
+const ATTENDED_WAIT_MS: Millis = 5_000;
 
 interface RunnablePlan extends CheckedPlan, Pick<GoalPlan, 'choices'> {
   readonly run: PlannedRun;
 }
 
+/** Starts the trial of the base. Undefined if there is nothing to try. */
+type TrialStarter = (
+  runnable: Pick<RunnablePlan, 'choices' | 'run'>,
+  plan: PlanDraft,
+) => Promise<BaseTrial | undefined>;
+
 /** Plans `request` into `file`, and runs that. Exits with 1 if the user interrupts or quits before the start. */
 export async function planAndRun(request: GoalRequest, file: PlanOutput): Promise<void> {
   const deferred: string[] = [];
-  let trial: BaseTrial | undefined;
-  let repository: string | undefined;
-  // A run that starts removes what the trial has left together with its own checkouts.
-  const discard = async () => repository && discardTrials(repository);
+  let trial: HostedTrial | undefined;
+  const startTrial: TrialStarter = async (runnable, plan) => {
+    trial = await tryBase(runnable, plan, file.invocation);
+    return trial;
+  };
   const planning = new AbortController();
   const onSettings = async (settings: PlanDraft): Promise<void> => {
     const run = await rehearse(settings, file.invocation, (warning) => deferred.push(warning));
-    repository = run.settings.worktrees?.repository;
     // Without --yes, nothing of the repository runs before the user has confirmed the plan.
-    if (file.invocation.flags.yes) trial = tryBase({ run, choices: settings.choices ?? [] }, settings, file.invocation);
-    trial?.blocked.addEventListener('abort', () => planning.abort(trial?.blocked.reason));
+    if (file.invocation.flags.yes) await startTrial({ run, choices: settings.choices ?? [] }, settings);
+    trial?.ended.catch((error: unknown) => hasCode(error, 'BAD_INPUT') && planning.abort(error));
   };
-  let run: PlannedRun | undefined;
   try {
     const plan = await draft(
       { ...request, onSettings, signal: planning.signal, willRun: true },
@@ -61,18 +71,18 @@ export async function planAndRun(request: GoalRequest, file: PlanOutput): Promis
     ).catch(reportInterrupt);
     if (plan === undefined) return;
     const { text } = await file.create(plan.text);
-    const prepared = trial === undefined ? askToRun(plan, file) : showAndRun({ ...plan, text }, file, trial);
-    run = await prepared.catch((error: unknown) => {
+    const prepared = file.invocation.flags.yes
+      ? showAndRun({ ...plan, text }, file, trial)
+      : askToRun(plan, file, startTrial);
+    const run = await prepared.catch((error: unknown) => {
       warn(savedLine(file.invocation.flags));
       return reportInterrupt(error);
     });
+    if (run === undefined) process.exitCode = EXIT.failed;
+    else await startShownRun(run, file.invocation, { trial });
   } finally {
-    await trial?.finish({ limitMs: 0 });
-    if (run === undefined) await discard();
+    await trial?.stop();
   }
-  if (run !== undefined)
-    return startShownRun(run, file.invocation).catch((error: unknown) => discard().then(() => Promise.reject(error)));
-  process.exitCode = EXIT.failed;
 }
 
 /**
@@ -101,16 +111,20 @@ async function rehearse(
 }
 
 /** Returns the run for `--yes`. A failing base does not stop it, because the goal may be to repair the tests. */
-async function showAndRun(drafted: GoalPlan, file: PlanOutput, trial: BaseTrial): Promise<PlannedRun> {
-  const verdict = await awaitVerdict(trial, drafted);
+async function showAndRun(drafted: GoalPlan, file: PlanOutput, trial: BaseTrial | undefined): Promise<PlannedRun> {
+  const verdict = await awaitVerdict(trial, drafted, 0);
   const plan = await withVerdict(drafted, verdict, file);
   const { overview, run } = await check(plan, file.invocation);
   print([...overview, ...verdictLines(verdict, plan), ''], file.invocation);
-  return run;
+  return withOpenTrial(run, drafted.choices, verdict);
 }
 
 /** Returns the run that the user has confirmed; undefined if the user quits. */
-async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun | undefined> {
+async function askToRun(
+  drafted: GoalPlan,
+  file: PlanOutput,
+  startTrial: TrialStarter,
+): Promise<PlannedRun | undefined> {
   const { invocation } = file;
   const { context, flags } = invocation;
   let plan = drafted;
@@ -133,11 +147,11 @@ async function askToRun(drafted: GoalPlan, file: PlanOutput): Promise<PlannedRun
   );
   if (confirmed !== undefined) {
     const { choices, run, text } = confirmed;
-    const verdict = await awaitVerdict(tryBase(confirmed, plan, invocation), plan);
+    const verdict = await awaitVerdict(await startTrial(confirmed, plan), plan, ATTENDED_WAIT_MS);
     const final = await withVerdict({ ...plan, choices, text }, verdict, file);
     print(verdictLines(verdict, plan), invocation);
-    if (verdict.kind === 'replaced') return (await check(final, invocation)).run;
-    if (verdict.kind !== 'failed' || (await confirm('Run the plan anyway?'))) return run;
+    if (verdict.kind !== 'failed' || (await confirm('Run the plan anyway?')))
+      return withOpenTrial(verdict.choices.length === 0 ? run : (await check(final, invocation)).run, choices, verdict);
   }
   print([`nothing was started; ${savedLine(flags)}`], invocation);
   return undefined;
@@ -150,32 +164,45 @@ function withCiOffer(checked: RunnablePlan, plan: PlanDraft): RunnablePlan {
   return checks.length === 0 ? checked : { ...checked, overview: [...checked.overview, offer] };
 }
 
-function tryBase(
+async function tryBase(
   { choices, run }: Pick<RunnablePlan, 'choices' | 'run'>,
   plan: PlanDraft,
-  { context }: Invocation,
-): BaseTrial {
+  { context, flags }: Invocation,
+): Promise<HostedTrial | undefined> {
   const onPhase = (line: string): void =>
     void process.stderr.write(`trying ${triedCommitName(plan)}: ${plain(line)}\n`);
-  return startBaseTrial(run, { choices, onPhase }, context);
+  const order = trialOrderOf(run, choices);
+  return order && (flags.detach ? startDetachedTrial : startBaseTrial)(order, { onPhase, warn: context.warn }, context);
 }
 
-/** @throws SwarmError STOPPED after an interrupt; BAD_INPUT if the base fails only because of the sandbox. */
-async function awaitVerdict(trial: BaseTrial, plan: PlanDraft): Promise<BaseVerdict> {
+/**
+ * Waits until the `setup` of the base has passed, and then at most `testsMs` for the end of the trial.
+ *
+ * @throws SwarmError STOPPED after an interrupt; BAD_INPUT if the base fails only because of the sandbox.
+ */
+async function awaitVerdict(trial: BaseTrial | undefined, plan: PlanDraft, testsMs: Millis): Promise<BaseVerdict> {
+  if (trial === undefined) return { kind: 'passed', choices: [] };
   const interrupts = new Interrupts();
+  const over = new AbortController();
   const timer = setTimeout(() => process.stderr.write(`${waitingLine(plan)}\n`), SILENT_WAIT_MS);
-  const verdict = await trial.finish({ signal: interrupts.signal }).finally(() => {
+  const wait = async (): Promise<BaseVerdict | undefined> => {
+    await trial.current();
     clearTimeout(timer);
+    await Promise.race([trial.ended, sleep(testsMs, over.signal)]);
+    return trial.current();
+  };
+  const verdict = await Promise.race([wait(), whenAborted(interrupts.signal)]).finally(() => {
+    clearTimeout(timer);
+    over.abort();
     interrupts.close();
   });
-  if (interrupts.signal.aborted) throw new SwarmError('STOPPED', 'interrupted; nothing was started');
-  trial.blocked.throwIfAborted();
+  if (!verdict) throw new SwarmError('STOPPED', 'interrupted; nothing was started');
   return verdict;
 }
 
-/** Writes the commands that have passed in place of the detected ones, and returns the plan as it then is. */
+/** Writes the commands of the verdict in place of the detected ones, and returns the plan as it then is. */
 async function withVerdict(plan: GoalPlan, verdict: BaseVerdict, file: PlanOutput): Promise<GoalPlan> {
-  if (verdict.kind !== 'replaced') return plan;
+  if (verdict.choices.length === 0) return plan;
   const text = withCommands(plan.text, { before: plan.choices, after: verdict.choices });
   await file.update({ before: plan.text, after: text });
   return { ...plan, text, choices: [...verdict.choices, ...plan.choices] };

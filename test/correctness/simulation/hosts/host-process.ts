@@ -91,7 +91,7 @@ export const HOST_STEPS = [
   ...['release', 'visit', 'fetch', 'follow', 'read target', 'update', 'verify', 'pin', 'decide', 'advance', 'record'],
 ] as const;
 
-export type HostStep = (typeof HOST_STEPS)[number];
+export type HostStep = (typeof HOST_STEPS)[number] | 'trial';
 
 const MAX_STEP_MS: Millis = 30;
 

@@ -4,6 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import { replaceCommands } from '#consensus/tasks/run/settle-checks.ts';
 import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { CheckedRun } from '#runs/host/check-task.ts';
 import type {
@@ -12,6 +13,7 @@ import type {
   HostPort,
   LandingReport,
   RunConnection,
+  SettledChecks,
   Workplace,
   WorkplaceOptions,
 } from '#runs/host/port.ts';
@@ -29,6 +31,10 @@ import { MAIN_VERIFY } from '../merge-queue/plan.ts';
 import type { Crew, HostProcess } from './host-process.ts';
 import { landingPort } from './landing.ts';
 import { CONTEXT, PLAIN_TASK, SWARM_FOLDER } from './planned-run.ts';
+
+/** The `verify` of a run that starts during the trial of its base. */
+export const PROVISIONAL_VERIFY = `${MAIN_VERIFY} && npm run lint`;
+const MAX_TRIAL_MS = 15_000;
 
 export class SimulatedPort implements HostPort {
   readonly #process: HostProcess;
@@ -192,6 +198,22 @@ class SimulatedWorkplace implements Workplace {
 
   announce(): Promise<void> {
     return this.#process.step('announce');
+  }
+
+  /** The trial drops the checks of CI with which the run has started. */
+  async settleChecks(record: (checks: SettledChecks) => Promise<unknown>, signal: AbortSignal) {
+    const { site } = this.#process;
+    await this.#process.step('trial', MAX_TRIAL_MS, signal);
+    if (signal.aborted) return undefined;
+    const change = { before: { verify: PROVISIONAL_VERIFY }, after: { verify: MAIN_VERIFY } };
+    const { trial: _ended, ...settings } = this.#run.settings;
+    await record({ ...change, settings: encodeSettings(CONTEXT.project, this.#run.key, settings) });
+    const tasks = this.#run.tasks.map((task) => ({
+      ...task,
+      ...(task.worktree && { worktree: replaceCommands(task.worktree, change) }),
+    }));
+    site.order &&= { ...site.order, tasks };
+    return { ...this.#run, settings, tasks };
   }
 
   async land(ending: () => RunEnding, stopped: readonly TaskJson[]) {

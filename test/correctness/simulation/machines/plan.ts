@@ -75,6 +75,8 @@ interface Night {
   readonly focus: readonly HostStep[];
   /** Whether the user types `land` once the run has finished or was cancelled. */
   readonly userLands?: boolean;
+  /** Whether the run starts before the trial of its base has ended. */
+  readonly isOnTrial?: boolean;
 }
 
 /** The steps at which a cancel competes with a landing, or with a host that was just replaced. */
@@ -162,6 +164,7 @@ export function nightOf(chance: Chance): MachinesPlan {
         )
         .concat(ending.some([cancel], 0.3)),
       userLands: ending.happens(0.3),
+      isOnTrial: chance.stream('trial').happens(0.3),
       rate: chance.pick([0.02, 0.04, 0.1]),
       focus: chance.some(HOST_STEPS, 0.2),
     },

@@ -9,6 +9,7 @@ import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import type { HostProcess } from '../hosts/host-process.ts';
 import { continuedRun, PLAIN_TASK, resumedRun, runSettings, TARGET } from '../hosts/planned-run.ts';
+import { PROVISIONAL_VERIFY } from '../hosts/port.ts';
 import { goalOf } from '../merge-queue/goal.ts';
 import { LEASE_MS, MAIN_VERIFY, QUEUE } from '../merge-queue/plan.ts';
 import type { SharedLog } from '../merge-queue/shared-log.ts';
@@ -197,7 +198,14 @@ export class User {
       worktrees: { remote },
       ...(starter !== INVITER && { usesMembers: true }),
     });
-    const worktree = { run: QUEUE, base, verify: MAIN_VERIFY, remote, ...present({ batch }) };
+    const trial = plan.night?.isOnTrial && { trial: { detected: [], provisional: [] } };
+    const worktree = {
+      run: QUEUE,
+      base,
+      verify: trial ? PROVISIONAL_VERIFY : MAIN_VERIFY,
+      remote,
+      ...present({ batch }),
+    };
     const tasks = plan.tasks.map(({ dependsOn, id }) => ({
       ...PLAIN_TASK,
       id,
@@ -206,6 +214,15 @@ export class User {
       dependsOn,
       worktree,
     }));
-    return { key: QUEUE, name: QUEUE, base, into: TARGET, goal: goalOf(world), settings, tasks, changed: [] };
+    return {
+      key: QUEUE,
+      name: QUEUE,
+      base,
+      into: TARGET,
+      goal: goalOf(world),
+      settings: { ...settings, ...trial },
+      tasks,
+      changed: [],
+    };
   }
 }

@@ -1,9 +1,11 @@
-import { chmodSync, existsSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { startBaseTrial } from '#runs/planning/base-trial.ts';
+import { trialOrderOf } from '#runs/planning/check-search.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
+import { withOpenTrial } from '#runs/planning/open-trial.ts';
 import { withCommands } from '#runs/planning/plan-file.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
@@ -36,6 +38,7 @@ const WITH_CI = {
   'lint.sh': 'true',
   'types.sh': 'true',
 };
+const WITH_BUILD = WITH_CI['package.json'].replace('"lint"', '"build":"x","lint"');
 
 async function planned(files: Record<string, string>, request: GoalRequest = {}) {
   const bench = new PlanningBench({ ...NODE, ...files });
@@ -46,58 +49,69 @@ async function planned(files: Record<string, string>, request: GoalRequest = {})
   const plan = await draftPlan({ ...bench.request([answer]), ...request }, context);
   const runOf = (text: string) => planRun({ name: 'plan.yaml', text }, BOOTSTRAP_DEFAULTS, context);
   const start = async (text = plan.text) =>
-    startBaseTrial(await runOf(text), { choices: plan.choices, onPhase: () => undefined }, context);
+    startBaseTrial(trialOrderOf(await runOf(text), plan.choices), { ...context, onPhase: () => undefined }, context);
   const calls = () => (bench.read('calls') ?? '').split('\n').slice(0, -1);
   return { bench, calls, context, plan, runOf, start };
 }
 
 test.each([
-  { why: 'passing commands stay', files: {}, calls: ['ci', 'test'], kind: 'usable' },
+  { why: 'passing commands stay', files: {}, calls: ['ci', 'test'], kind: 'passed' },
   {
     why: 'the build comes before tests that need it',
     files: NEEDS_BUILD,
     calls: ['ci', 'test', 'ci', 'run build', 'test'],
-    kind: 'replaced',
+    kind: 'passed',
     commands: ['npm run build && npm test'],
   },
   {
     why: 'two remedies are combined',
     files: { ...NEEDS_BUILD, peers: 'ERESOLVE' },
     calls: ['ci', 'ci --legacy-peer-deps', 'test', 'ci --legacy-peer-deps', 'run build', 'test'],
-    kind: 'replaced',
+    kind: 'passed',
     commands: ['npm ci --legacy-peer-deps', 'npm run build && npm test'],
   },
   {
     why: 'a lock file that lacks its peers is installed without them',
     files: { peers: 'EUSAGE' },
     calls: ['ci', 'ci --legacy-peer-deps', 'test'],
-    kind: 'replaced',
+    kind: 'passed',
     commands: ['npm ci --legacy-peer-deps'],
   },
   { why: 'peers are not ignored after another error', files: { peers: 'E404' }, calls: ['ci'], kind: 'failed' },
   {
     why: 'the checks of CI that pass are added',
     files: WITH_CI,
-    calls: ['ci', 'test', 'ci', 'test', 'run lint', 'run types'],
-    kind: 'replaced',
+    calls: ['ci', 'test', 'run lint', 'run types'],
+    kind: 'passed',
     commands: ['npm test && npm run lint && npm run types'],
   },
   ...Object.entries({ fails: 'false', 'changes a file': 'echo >>build.sh' }).map(([why, script]) => ({
     why: `a check of CI that ${why} is not`,
     files: { ...WITH_CI, 'types.sh': script },
-    calls: [
-      ...['ci', 'test', 'ci', 'test', 'run lint', 'run types'],
-      ...['ci', 'run lint', 'ci', 'run types', 'ci', 'test', 'run lint'],
-    ],
-    kind: 'replaced',
+    calls: ['ci', 'test', 'run lint', 'run types'],
+    kind: 'passed',
     commands: ['npm test && npm run lint'],
   })),
+  {
+    why: 'a check of CI sees the files that a candidate has built',
+    files: { ...WITH_CI, ...NEEDS_BUILD, 'package.json': WITH_BUILD, 'types.sh': 'test -e dist' },
+    calls: ['ci', 'test', 'ci', 'run build', 'test', 'run lint', 'run types'],
+    kind: 'passed',
+    commands: ['npm run build && npm test && npm run lint && npm run types'],
+  },
+  {
+    why: 'the setup that passes is kept although the tests fail',
+    files: { peers: 'EUSAGE', 'test.sh': 'false' },
+    calls: ['ci', 'ci --legacy-peer-deps', 'test', 'ci --legacy-peer-deps', 'run build', 'test'],
+    kind: 'failed',
+    commands: ['npm ci --legacy-peer-deps'],
+  },
   {
     why: 'a flag gains no check of CI',
     files: WITH_CI,
     request: { verify: 'npm test' },
     calls: ['ci', 'test'],
-    kind: 'usable',
+    kind: 'passed',
   },
   {
     why: 'a candidate that fails too is not taken',
@@ -124,7 +138,7 @@ test.each([
     files: NEEDS_BUILD,
     request: { setup: 'true' },
     calls: ['test', 'run build', 'test'],
-    kind: 'replaced',
+    kind: 'passed',
     commands: ['npm run build && npm test'],
   },
   {
@@ -139,61 +153,59 @@ test.each([
     files: { 'test.sh': 'test "$SHOP" = open' },
     edit: (text: string) => `env: {SHOP: open}\n${text}`,
     calls: ['ci', 'test'],
-    kind: 'usable',
+    kind: 'passed',
   },
-])('$why', async ({ calls: expected, commands, edit = (text: string) => text, files, kind, request }) => {
+])('$why', async ({ calls: expected, commands = [], edit = (text: string) => text, files, kind, request }) => {
   const { bench, calls, plan, start } = await planned(files, request);
   const before = bench.state();
-  const verdict = await (await start(edit(plan.text))).finish({});
+  const trial = await start(edit(plan.text));
+  const verdict = await trial.ended.finally(trial.stop);
   expect([verdict.kind, calls()]).toEqual([kind, expected.map((call) => `npm ${call}`)]);
-  expect(verdict.choices?.map(({ value }) => value)).toEqual(commands);
+  expect(verdict.choices.map(({ value }) => value)).toEqual(commands);
   expect(bench.state()).toEqual(before);
 });
 
 test('commands that have passed are not tried again, and their plan says why they were chosen', async () => {
   const { calls, plan, start } = await planned(NEEDS_BUILD);
-  const verdict = await (await start()).finish({});
+  const verdict = await (await start()).ended;
   const text = withCommands(plan.text, { before: plan.choices, after: verdict.choices });
   expect(text).toContain('# verify: script "build", then script "test" in package.json\nverify: npm run build && npm');
   const earlier = calls().length;
-  expect(await (await start(text)).finish({})).toEqual({ kind: 'usable' });
-  expect(await (await start()).finish({})).toEqual(verdict);
+  expect(await (await start(text)).ended).toEqual({ kind: 'passed', choices: [] });
+  expect(await (await start()).ended).toEqual(verdict);
   expect(calls().slice(earlier)).toEqual(['npm ci', 'npm test']);
 });
 
 test('the files of verify that an agent would commit are named', async () => {
   const { bench, start } = await planned({ 'test.sh': 'touch dist a.out' }, { setup: 'touch lock' });
-  await (await start()).finish({});
+  await (await start()).ended;
   expect(bench.warnings).toEqual([expect.stringMatching(/^verify creates files that git does not ignore: a\.out\. /)]);
 });
 
 test('a failure names the ignored file, and is gone after its remedy', async () => {
   const { bench, start } = await planned({ 'test.sh': 'test -e .env' });
   write(bench.repository.top, { '.env': 'A=1' });
-  expect((await (await start()).finish({})).failure.reason).toMatch(/ignored \.env.*\.worktreeinclude/);
+  expect((await (await start()).ended).failure.reason).toMatch(/ignored \.env.*\.worktreeinclude/);
   write(bench.repository.top, { '.worktreeinclude': '.env' });
-  expect(await (await start()).finish({})).toEqual({ kind: 'usable' });
+  expect(await (await start()).ended).toEqual({ kind: 'passed', choices: [] });
 });
 
 test.each([
-  { why: 'the first commands', files: { 'test.sh': 'exec sleep 600' }, last: 'npm test', kind: 'unfinished' },
-  {
-    why: 'a candidate',
-    files: { ...NEEDS_BUILD, 'build.sh': 'exec sleep 600' },
-    last: 'npm run build',
-    kind: 'failed',
-  },
-])('the wait ends $why, and removes the checkout', async ({ files, kind, last }) => {
-  const { bench, calls, start } = await planned(files);
+  { why: 'the first commands', files: {}, commands: [] },
+  { why: 'all checks of CI', files: WITH_CI, commands: ['npm test && npm run lint && npm run types'] },
+  { why: 'the first setup that passes', files: { peers: 'EUSAGE' }, commands: ['npm ci --legacy-peer-deps'] },
+])('while the tests run, the verdict has $why', async ({ commands, files }) => {
+  const { start } = await planned({ ...files, 'test.sh': 'exec sleep 600' });
   const trial = await start();
-  await eventually(last, () => calls().at(-1) === last);
-  expect(await trial.finish({ limitMs: 1 })).toMatchObject({ kind });
-  expect(existsSync(bench.repository.place.root)).toBe(false);
+  const { choices, kind } = await trial.current();
+  expect([kind, choices.map(({ value }) => value)]).toEqual(['open', commands]);
+  await trial.stop();
+  expect(await trial.ended).toBeUndefined();
 });
 
 test('a pass is reused once, and only for its commit and commands', async () => {
   const { bench, calls, context, plan, runOf, start } = await planned({});
-  await (await start()).finish({});
+  await (await start()).ended;
   const { base, tasks } = await runOf(plan.text);
   const [task] = tasks;
   const runsOf = async (commit: string, changes = {}) => {
@@ -211,17 +223,74 @@ test('a pass is reused once, and only for its commit and commands', async () => 
   expect(runs).toEqual([1, 1, 0, 1]);
 });
 
-test('a run compares its tests with those of the trial, and does not verify its base again', async () => {
-  const bench = new PlanningBench(NODE);
+/** Starts a run of the tasks `a` and `b` on trial. The tests of its base end after `go`, and each run of them is listed. */
+async function onTrial(files: Record<string, string>, { provisional = 'npm test' } = {}) {
+  const { bench, context, plan } = await planned({ ...files, 'test.sh': `sh "$OUT/gate.sh"; ${files['test.sh']}` });
   const { out, repository } = bench;
+  vi.stubEnv('PATH', context.environment.PATH);
+  write(out, {
+    'gate.sh': `echo "tests of" $(find . -name '?.txt' | sort) >>${out}/runs; until [ -e ${out}/go ]; do sleep 0.1; done
+printf 'TAP version 13\\nok 1 sums\\n1..1\\n'`,
+  });
   const project = await HostedProject.open(repository);
-  const verify = `find a.txt 2>/dev/null | grep -c . >> ${out}/runs || true; printf 'TAP version 13\\nok 1 sums\\n1..1\\n'`;
-  const run = await project.plan(
-    project.writePlan({ workspace: 'worktree', verify, tasks: [{ id: 'a', prompt: 'A' }] }),
+  onTestFinished(() => write(out, { go: '' }));
+  const tasks = ['a', 'b'].map((id) => ({ id, prompt: id }));
+  const keys = { workspace: 'worktree', env: { OUT: out }, setup: 'npm ci', verify: provisional, goal: 'Shop', tasks };
+  const path = project.writePlan({ ...keys, title: 'Shop' });
+  const detected = plan.choices.filter(({ what }) => what !== 'client');
+  const choices = detected.filter(({ what }) => what === 'verify').map((one) => ({ ...one, value: provisional }));
+  const told: string[] = [];
+  const holding = project.hold('b');
+  const { otherwise } = project;
+  project.otherwise = (assignment) => {
+    told.push(`${assignment.taskId}: ${assignment.worktree.verify}`);
+    return otherwise(assignment);
+  };
+  const { id: runId, report } = await project.host(
+    withOpenTrial(await project.plan(path), detected, { kind: 'open', choices }),
   );
-  const verdict = await startBaseTrial(run, { choices: [], onPhase: () => undefined }, project.context).finish({});
-  expect(verdict).toEqual({ kind: 'usable' });
-  const { tasks } = await (await project.host(run)).report;
-  expect(bench.read('runs')).toBe('0\n1\n');
-  expect(JSON.stringify(tasks[0].evidence)).toMatch(/"parentTests":\{"passed":1/);
+  const finishB = await holding;
+  const queue = async () => (await project.services.run(runId)).record.queue;
+  await eventually('a to wait in the queue', async () => (await queue()).waiting.includes('a'));
+  write(out, { go: '' });
+  const runs = () => bench.read('runs').trimEnd().split('\n');
+  return { finishB, project, queue, report, runs, told, written: () => readFileSync(path, 'utf8') };
+}
+
+test('a run uses the tests of its trial, and an agent whose commands stay is not interrupted', async () => {
+  const provisional = 'npm test && npm run lint && npm run types';
+  const { finishB, project, queue, report, runs } = await onTrial({ ...WITH_CI, 'test.sh': 'true' }, { provisional });
+  await eventually('a to be merged', async () => (await queue()).waiting.length === 0);
+  finishB();
+  const { run, tasks } = await report;
+  expect([run.state, project.calls]).toEqual(['finished', ['a', 'b']]);
+  expect(runs()).toEqual(['tests of', 'tests of ./a.txt', 'tests of ./a.txt ./b.txt']);
+  expect(tasks[0].evidence.verification).toMatchObject({ command: provisional, parentTests: { passed: 1 } });
+});
+
+test.each([
+  { why: 'a second candidate', files: NEEDS_BUILD, verify: 'npm run build && npm test' },
+  {
+    why: 'the loss of a check of CI',
+    files: { ...WITH_CI, 'test.sh': 'true', 'types.sh': 'false' },
+    provisional: 'npm test && npm run lint && npm run types',
+    verify: 'npm test && npm run lint',
+    uncheckedCi: expect.stringContaining('"npm run types"'),
+  },
+])('$why reaches submitted work, a working agent, the plan and the report', async (row) => {
+  const { files, uncheckedCi, verify } = row;
+  const { report, told, written } = await onTrial(files, row);
+  const { run, tasks } = await report;
+  expect(tasks.map(({ evidence }) => evidence.verification.command)).toEqual([verify, verify]);
+  expect(told.slice(1)).toEqual([`b: ${verify}`]);
+  expect(written()).toContain(verify);
+  expect([JSON.parse(run.settings).defaults.verify, run.goal.uncheckedCi]).toEqual([verify, uncheckedCi]);
+});
+
+test('a base that fails after the start is reported as by any run, which confirms the failure once', async () => {
+  const { finishB, queue, report, runs } = await onTrial({ ...WITH_CI, 'test.sh': 'false' });
+  await eventually('the failure', async () => (await queue()).baseFailure !== null);
+  expect(runs().filter((line) => line === 'tests of')).toHaveLength(2);
+  finishB();
+  expect((await report).tasks).toMatchObject([{ code: 'BASE_FAILING' }, { code: 'BASE_FAILING' }]);
 });
