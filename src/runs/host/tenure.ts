@@ -14,6 +14,7 @@ import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { writeDueDigest } from './digest.ts';
+import { watchEarlyTesters } from './early-testers.ts';
 import { fencedClient } from './fenced-client.ts';
 import { type CheckAccess, planDueRemoval, recordIssueChanges, renewCheck, startDueCheck } from './goal-checker.ts';
 import type { Alarm, AlarmEffect } from './machine/state.ts';
@@ -86,6 +87,12 @@ export class Tenure implements TenureSteps {
         this.#preparing = this.#prepareLanding(settled);
         return this.#preparing;
       },
+      onPassedWork: watchEarlyTesters({
+        clock: options.clock,
+        signal: AbortSignal.any([this.#stopping.signal, this.#over.signal]),
+        read: () => ({ access: this.#checkAccess, planned: this.#run }),
+        onError: (error) => this.#monitor.fail(error),
+      }),
       onReplaced: () => this.#alarm({ kind: 'replaced' }),
     });
     this.#workplace = options.port.workplace(run, {

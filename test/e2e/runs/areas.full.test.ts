@@ -61,3 +61,31 @@ test.each([
   expect((await goal.command('review', 'approve', 'check-wiring')).exitCode).toBe(0);
   await eventually('the landing', () => goal.filesOnMain().includes('library.txt'));
 });
+
+test.each([
+  { why: 'once, if that work is merged as it is', versions: 'good', tried: ['good'] },
+  { why: 'again, if the merge queue rejects that work', versions: 'bad good', tried: ['bad', 'good'] },
+])('a tester tries work while it is verified, and is asked $why', async ({ tried, versions }) => {
+  const goal = new GoalProject();
+  const script = (name: string, text: string) =>
+    `bash ${goal.project.write(name, `here='${goal.project.folder}'\n${text}`)}`;
+  const coder = `for version in ${versions}; do grep -qs $version "$here/tried" || break; done
+    echo $version > library.txt; echo DONE`;
+  const tester = `cat library.txt >> "$here/tried"
+    printf 'VERDICT %s: {"criteria": [{"id": "c1", "status": "met", "evidence": "ran cat"}]}' "$RAFT_REVIEW_ID"`;
+  // A `verify` that is slow on the base lets the tester start at once.
+  const verify = `[ -e library.txt ] || exec sleep 2
+    until [ -s "$here/tried" ]; do sleep 0.05; done
+    grep good library.txt`;
+  goal.writePlan({
+    executor: `exec: ${script('write.sh', coder)}`,
+    tester: { executor: `exec: ${script('try.sh', tester)}` },
+    verify: script('verify.sh', verify),
+  });
+  const { exitCode, stderr, stdout } = await goal.command('run', goal.file);
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(goal.project.read('tried').trim().split('\n')).toEqual(tried);
+  const { run, tasks } = await goal.show();
+  expect(tasks.map(({ id }) => id)).toEqual(['library', 'check']);
+  expect(run.goal).toMatchObject({ status: 'met', check: { commit: goal.repository.git('rev-parse', 'main') } });
+});

@@ -14,7 +14,9 @@ const ISSUES = Array.from({ length: 29 }, (_, at) => ({
 const AGENT = `
   const fs = require('fs'), { AGENT_NAME, RAFT_REVIEW_ID, TASK_ID = 'plan' } = process.env;
   const prompt = fs.readFileSync(process.argv[2], 'utf8');
-  fs.writeFileSync(__dirname + '/prompt-' + AGENT_NAME + '-' + TASK_ID, prompt);
+  // A tester that has started early is asked again about less.
+  const file = __dirname + '/prompt-' + AGENT_NAME + '-' + TASK_ID;
+  if (!fs.existsSync(file)) fs.writeFileSync(file, prompt);
   const verdict = (value) => console.log('VERDICT ' + RAFT_REVIEW_ID + ': ' + JSON.stringify(value));
   if (TASK_ID === 'plan') {
     fs.cpSync('raft-manager-issues/item-27.md', __dirname + '/issue-file');

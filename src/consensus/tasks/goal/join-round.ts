@@ -17,5 +17,6 @@ export function joinRound(change: Change, early: TaskRecord, submitted: TaskReco
 
 /** Queues a tester that has joined its round. Its early attempt does not count against its limits. */
 export function queueInRound(change: Change, tester: TaskRecord): void {
-  queueTask(change, { ...tester, failures: 0, losses: 0, ...freshBudget(tester) }, { notBefore: 0, reason: '' });
+  const fresh = { ...tester, failures: 0, losses: 0, ...freshBudget(tester) };
+  queueTask(change, fresh, { notBefore: 0, reason: 'the merged result needs its verdict' });
 }

@@ -29,7 +29,7 @@ export async function openCandidate(tester: EarlyTester, head: ResultView): Prom
   const tasks = head.tasks();
   const { goal, host, lease, record, task } = tester;
   const [{ history, remote, run }, { signal }, parent] = [task.worktree, lease, head.commit];
-  if (findJoined(tester) !== undefined) return 'the work is merged';
+  if (hasJoined(tester)) return 'the work is merged';
   const place = { ...(await locateClone(host, task, signal)), run, head: parent };
   if (await sharesService(place, record.spec))
     return 'waits for the last merge, because it shares a server or database';
@@ -54,8 +54,11 @@ export function prepareProofs(checkout: Worktree, tester: EarlyTester, readHead:
   const beside: TesterProof['beside'] = async (ask) => {
     const asked = ask();
     const ended = Promise.allSettled([asked]);
-    while (findJoined(tester) === undefined) if (await Promise.race([ended, delay(POLL_INTERVAL_MS)])) return asked;
-    const prove = async () => (await openTesterProof(checkout, { ...tester, ...readHead() })).beside(() => asked);
+    while (!hasJoined(tester)) if (await Promise.race([ended, delay(POLL_INTERVAL_MS)])) return asked;
+    const head = readHead();
+    // The round may have another base, or other commands.
+    const task = { ...tester.task, worktree: head.record.spec.worktree ?? tester.task.worktree };
+    const prove = async () => (await openTesterProof(checkout, { ...tester, ...head, task })).beside(() => asked);
     // The next attempt meets any failure again.
     await Promise.allSettled([prove()]);
     return asked;
@@ -63,8 +66,7 @@ export function prepareProofs(checkout: Worktree, tester: EarlyTester, readHead:
   return { unrunTests: [], beside };
 }
 
-/** The task of the tester, once it belongs to a round. */
-function findJoined({ options, record }: EarlyTester): ResultView['record'] | undefined {
-  const current = options.machine.tasks.get(record.id);
-  return isEarly(current) ? undefined : current;
+/** Whether the tester's task belongs to a round by now. */
+function hasJoined({ options, record }: EarlyTester): boolean {
+  return !isEarly(options.machine.tasks.get(record.id));
 }

@@ -33,6 +33,11 @@ test.each([
     events: ['blocked item taken out', 'revert conflicts', 'item goes with another'],
   },
   {
+    why: 'their testers start before the merge',
+    plan: calmPlan([{ area: 'a' }, { area: 'b' }, { area: 'b', needs: { item: 'i1', isEntangled: false } }]),
+    events: ['early tester on unmerged work', 'early verdict carried'],
+  },
+  {
     why: 'only claims decide',
     plan: calmPlan([{}, { rightAfter: 'user', tasks: ['t0'] }], { divisionRate: 1, hasTester: false }),
     events: ['clean revert'],

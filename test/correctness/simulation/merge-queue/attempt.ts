@@ -22,7 +22,8 @@ export function modelAttempts(setting: Setting): AttemptRunner {
     if (host.faults !== undefined) return host.faults.role(host)(attempt);
     const readHead = async () => (await attempt.queues.logOf(QUEUE).read()).view?.head ?? world.repository.base;
     const readTasks = () => [...setting.machine.tasks.values()];
-    return roleAttempt(world, host, { ...attempt, readHead, readTasks });
+    const goal = setting.machine.runs.get(attempt.record.runId ?? '')?.plan.goal;
+    return roleAttempt(world, host, { ...attempt, goal, readHead, readTasks });
   };
   const withUsage = (outcome: AttemptOutcome, { record }: AssignedTask): AttemptOutcome => ({
     ...outcome,

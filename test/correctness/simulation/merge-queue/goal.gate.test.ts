@@ -12,6 +12,7 @@ const EVENTS = [
   'review resolved',
   'review inherited',
   'role lost',
+  'early tester on unmerged work',
   'further round of areas',
   'host replaced',
   'landed beside open items',

@@ -3,9 +3,11 @@
 import { present } from '#base/values/present.ts';
 import { LANDING_SOURCE, type RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { ItemOutcome } from '#consensus/tasks/goal/item.ts';
+import { isEarlyAttempt } from '#consensus/tasks/goal/round.ts';
 import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
+import { viewEarly } from './early-tester.ts';
 import { MAX_AGENT_MS } from './outage-steps.ts';
 import { type PlannedTask, TARGET_TEST } from './plan.ts';
 import type { Host, World } from './world.ts';
@@ -55,6 +57,7 @@ export function addedTask({ agents }: World, { id, spec }: TaskRecord): PlannedT
 
 interface RoleAttempt {
   readonly fence: number;
+  readonly goal: RunGoal | undefined;
   readonly record: TaskRecord;
   readonly signal: AbortSignal;
   readHead(): Promise<string>;
@@ -65,8 +68,11 @@ interface RoleAttempt {
 export async function roleAttempt(world: World, host: Host, attempt: RoleAttempt): Promise<AttemptOutcome> {
   const { chance } = world;
   const { name, subject = '' } = attempt.record.spec.role ?? {};
-  const commit = await attempt.readHead();
-  const consulted = world.agents?.consult(attempt.record, { commit, tasks: attempt.readTasks() });
+  const head = { commit: await attempt.readHead(), record: attempt.record, tasks: attempt.readTasks };
+  const view = attempt.goal && isEarlyAttempt(head.record) ? await viewEarly(world, attempt.goal, head) : head;
+  if (view === undefined) return { kind: 'handed-back', reason: 'its work does not stack' };
+  const { commit } = view;
+  const consulted = world.agents?.consult(view.record, { commit, tasks: view.tasks() });
   for (let step = 0; step < 4; step++) await host.step(MAX_AGENT_MS / 4, attempt.signal);
   attempt.signal.throwIfAborted();
   if (consulted !== undefined) return consulted;
