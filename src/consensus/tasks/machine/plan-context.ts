@@ -59,6 +59,7 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
   const baseMessages = baseMessagesOf(task, machine);
   const items = listRunItems(task, machine);
   const repair = task.replannedFor && repairFor(task, machine);
+  const quotedItems = items && listQuotedItems(task, { items, repair });
   const damage = hasTester(goal) ? [] : findingsOfTask(toJson(task)).filter(isDamage);
   return present({
     baseMessages: baseMessages.length === 0 ? undefined : baseMessages,
@@ -69,9 +70,12 @@ export function planContextOf(task: TaskRecord, machine: TaskMachine): PlanConte
       goal?.criteria.filter((one) => !one.item && concernsTask(one, task, machine)).map(textOf),
     ),
     items: listTaskItems(task, machine, items),
-    quotedItems: items && listQuotedItems(task, { items, repair }),
+    quotedItems,
     assumptions: within(MAX_TOTAL_CHARS, goal?.assumptions),
-    otherTasks: (spec.goal ?? goal) === undefined ? undefined : within(MAX_TOTAL_CHARS, titlesBeside(task, machine)),
+    otherTasks:
+      (spec.goal ?? goal) === undefined
+        ? undefined
+        : within(MAX_TOTAL_CHARS, titlesBeside(task, { items, machine, quotedItems })),
     dependencies: dependencies.length === 0 ? undefined : dependencies,
     unresolvedReviews: task.replannedFor && unresolvedReviewsFor(task, machine),
     repair,
@@ -176,7 +180,7 @@ function listQuotedItems(
 ): readonly string[] {
   const own = items.filter(({ tasks }) => tasks.includes(bareId(id))).map((item) => item.id);
   const messages = notes.filter(({ isAnswer }) => isAnswer).map(textOf);
-  const defects = repair?.defects.map(({ summary }) => summary) ?? [];
+  const defects = repair?.defects.flatMap(({ about, summary }) => [summary, ...(about?.items ?? [])]) ?? [];
   return listRelatedItems(items, { own, texts: [spec.title, spec.prompt ?? '', ...messages, ...defects] });
 }
 
@@ -209,17 +213,35 @@ function concernsTask({ coveredBy = [] }: PlannedCriterion, task: TaskRecord, { 
   return covering.length === 0 || covering.includes(id);
 }
 
-/** The titles of the other tasks of the run that do work, except those whose summaries the task receives. */
-function titlesBeside({ id, runId, spec }: TaskRecord, machine: TaskMachine): readonly string[] {
-  const titles: string[] = [];
+/**
+ * The titles of the other tasks of the run that do work, except those whose summaries the task receives. The tasks that only do
+ * items which it is not told about share one entry, unless they wait for it.
+ */
+function titlesBeside(
+  { id, runId, spec }: TaskRecord,
+  {
+    items = [],
+    machine,
+    quotedItems = [],
+  }: {
+    readonly items: readonly ItemJson[] | undefined;
+    readonly machine: TaskMachine;
+    readonly quotedItems: readonly string[] | undefined;
+  },
+): readonly string[] {
   const known = new Set([id, ...spec.dependsOn]);
+  const withItems = new Set(items.flatMap(({ tasks }) => tasks));
+  const related = new Set(items.flatMap((item) => (quotedItems.includes(item.id) ? item.tasks : [])));
+  const titles = new Map<string, string>();
   for (const otherId of runId === undefined ? [] : machine.taskIdsOfRun(runId)) {
-    if (titles.length === MAX_LISTED_TASKS) break;
+    if (titles.size === MAX_LISTED_TASKS) break;
     const other = known.has(otherId) ? undefined : machine.tasks.get(otherId);
-    if (other !== undefined && other.spec.role === undefined && other.phase.state !== 'cancelled')
-      titles.push(other.spec.title);
+    if (other === undefined || other.spec.role !== undefined || other.phase.state === 'cancelled') continue;
+    const isUnrelated =
+      withItems.has(bareId(otherId)) && !related.has(bareId(otherId)) && !other.spec.dependsOn.includes(id);
+    titles.set(isUnrelated ? '' : otherId, isUnrelated ? 'The work on the other items' : other.spec.title);
   }
-  return titles;
+  return [...titles.values()];
 }
 
 const textOf = ({ text }: { readonly text: string }): string => text;

@@ -19,7 +19,10 @@ export interface PlanContext {
   readonly quotedItems?: readonly string[];
   /** What the plan takes for granted. */
   readonly assumptions?: readonly string[];
-  /** The titles of the first 50 other tasks for the same goal, except `dependencies`. Absent if there are none. */
+  /**
+   * The titles of the first 50 other tasks for the same goal, except `dependencies`. Those for unrelated items share one entry.
+   * Absent if there are none.
+   */
   readonly otherTasks?: readonly string[];
   /** The first 50 completed tasks that it depends on. Absent if there are none. */
   readonly dependencies?: readonly DependencySummary[];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
+import { LATEST_LEVEL, levelOf } from '#consensus/tasks/commands/level.ts';
 import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
 import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
 import { PLAN, RunLog } from '../../../../support/tasks/run-log.ts';
@@ -44,6 +44,20 @@ test('the other tasks exclude dependencies, dropped tasks and other runs, and ar
   expect(planContextOf(log.task('r/d'), log.machine).otherTasks).toEqual(['Do c']);
   log.submit(...Array.from({ length: 80 }, (_, at) => ({ id: `r/t${at}`, prompt: 'p' })));
   expect(planContextOf(log.task('r/d'), log.machine).otherTasks).toHaveLength(50);
+});
+
+test('in a backlog, the tasks of unrelated items share one title', () => {
+  const log = new RunLog();
+  log.ok({ kind: 'raise-level', level: LATEST_LEVEL });
+  const ids = ['own', 'named', 'later', 'x', 'y', 'z'];
+  const items = ids.map((id, at) => ({ id: `item-${at}`, text: id, coveredBy: [id], item: {} }));
+  log.start('r', { plan: { ...PLAN, goal: { ...GOAL, criteria: items } } });
+  const tasks = [...ids, 'groundwork'].map((id) => ({ id: `r/${id}`, title: id, prompt: 'Do it like #1.' }));
+  log.submit(...tasks.map((task) => ({ ...task, dependsOn: task.title === 'later' ? ['r/own'] : [] })));
+
+  const { otherTasks } = planContextOf(log.task('r/own'), log.machine);
+
+  expect(otherTasks).toEqual(['named', 'later', 'The work on the other items', 'groundwork']);
 });
 
 test('tasks without a common goal hear nothing of each other', () => {
