@@ -30,7 +30,7 @@ test('a tester gets the title of each other item once, to attribute its findings
   const log = new AreaLog();
   const [record] = log.testers;
   const goal = log.run('r').plannedGoal ?? expect.unreachable();
-  const setting = { checkout: '/c', goal, record, tasks: () => [] };
+  const setting = { checkout: '/c', goal, record, tasks: () => [...log.machine.tasks.values()] };
   const items = goal.criteria.map(({ id, text }) => ({ id, title: text, state: 'done', tasks: [] }));
 
   const message = testerMessage({ ...setting, ...testerShare(setting), items, tasks: [], commit: 'c', restored: [] });
