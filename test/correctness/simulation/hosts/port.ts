@@ -172,7 +172,9 @@ class SimulatedWorkplace implements Workplace {
 
   /** The check starts from the target if the result contains that. */
   async planCheck(id: string, { planned, run }: CheckedRun): Promise<TaskSpec> {
-    await this.#process.step('plan check');
+    const { assigned, queued, running } = run.workCounts ?? run.counts;
+    // Scripts name this step for the check of a run at rest, and not for an early tester.
+    if (assigned + queued + running === 0) await this.#process.step('plan check');
     const { git } = this.#process.site;
     const { batch, remote } = planned.at(-1)?.worktree ?? {};
     if (git === undefined || run.base === null) throw new Error('only a run in worktrees has a tester');
