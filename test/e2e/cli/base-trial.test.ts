@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { plannedProject } from '../../support/cli/planned-project.ts';
 import { eventually } from '../../support/process/harness.ts';
 
-/** A project with one task. The tests of its base end once the file `go` exists, and one of its two checks of CI fails. */
+/** A project with one task. The tests of its base end once the file `go` exists, or at once with `fast`, and one of its two checks of CI fails. */
 function slowProject() {
   const planned = plannedProject();
   const { executor, planner, project, repository } = planned;
@@ -16,7 +16,7 @@ function slowProject() {
   project.write(
     'test.sh',
     `if [ -e first.txt ]; then echo result >>${folder}/runs; exit; fi
-echo base >>${folder}/runs; until [ -e ${folder}/go ]; do sleep 0.1; done`,
+echo base >>${folder}/runs; [ -e ${folder}/fast ] || until [ -e ${folder}/go ]; do sleep 0.1; done`,
   );
   project.write('plan.json', JSON.stringify({ tasks: [{ id: 'first', prompt: 'Write.' }] }));
   const place = { cwd: repository.top };
@@ -53,17 +53,17 @@ test.each(['SIGINT', 'SIGKILL'] as const)(
     await submitted();
     night.signal(signal);
     await night.ended;
-    await eventually(
-      () => `no process to be left: ${JSON.stringify(project.processes())}`,
-      () => project.processes().length === 0,
-    );
-    project.write('go', '');
+    // After a kill, the tests that still wait are left to the resumed run.
+    const isLeft = (): boolean => project.processes().length > 0;
+    if (signal === 'SIGINT') await eventually('no process to be left', () => !isLeft());
+    project.write('fast', '');
     const { exitCode, stderr, stdout } = await project.run(['runs', 'resume', '--json'], place);
     expect(exitCode, stderr).toBe(0);
     expect(JSON.parse(stdout).tasks).toMatchObject([
       { evidence: { verification: { command: 'npm test && npm run lint' } } },
     ]);
     expect(project.read('runs')).toBe('base\nbase\nresult\n');
+    await eventually('no process to be left', () => !isLeft());
   },
 );
 
