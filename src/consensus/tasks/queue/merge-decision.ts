@@ -104,7 +104,9 @@ function decide(change: Change, stacked: Decide['tasks'][0], command: Decide): M
   const files = work.addedTests;
   // Below level 15, such work has only added lines, and has no evidence of its own.
   const deferred = result.work.checks?.earlierTests;
-  const edits = deferred?.outcome === 'deferred' ? deferred : files && { files, failing: [], onlyAdded: true };
+  // The order of the fields enters the state hash.
+  const added = files && { outcome: 'passed', files, failing: [], onlyAdded: true };
+  const edits = deferred?.outcome === 'deferred' ? deferred : added;
   const earlierTests = files && edits && ({ ...edits, outcome: 'passed' } as const);
   const checks =
     verification === undefined
