@@ -38,6 +38,11 @@ test.each([
     events: ['early tester on unmerged work', 'early verdict carried'],
   },
   {
+    why: 'one is repaired',
+    plan: calmPlan([{}, { rightAfter: 'repair' }], { hasPlanner: true }),
+    events: ['verdict carried', 'verdict not carried'],
+  },
+  {
     why: 'only claims decide',
     plan: calmPlan([{}, { rightAfter: 'user', tasks: ['t0'] }], { divisionRate: 1, hasTester: false }),
     events: ['clean revert'],

@@ -10,8 +10,8 @@ import type { RoleSetting } from '#work/attempt/goal/port.ts';
 import { testerShare } from '#work/attempt/goal/tester-share.ts';
 import { type AttemptOutcome, failed, parked } from '#work/attempt/outcome.ts';
 import type { Backlog } from './backlog.ts';
+import { carryVerdicts } from './carried-verdicts.ts';
 import { readPrompt } from './coder.ts';
-import { carryEarlyVerdicts } from './early-verdicts.ts';
 import { DOCS, goalOf } from './plan.ts';
 
 interface Question {
@@ -39,10 +39,10 @@ function test(backlog: Backlog, { commit, record, tasks }: Question): AttemptOut
   const { plan, world } = backlog;
   const files = backlog.filesOf(commit);
   const setting = { goal: goalOf(plan), record, tasks: () => tasks } as RoleSetting;
-  const [share, carried] = [testerShare(setting), carryEarlyVerdicts(backlog, setting, commit)];
+  const [share, carried] = [testerShare(setting), carryVerdicts(backlog, setting, commit)];
   const criteria = share.criteria.map(({ id, text }): CriterionVerdict => {
-    const early = carried.find((one) => one.id === id);
-    if (early !== undefined) return early;
+    const kept = carried.find((one) => one.id === id);
+    if (kept !== undefined) return kept;
     const item = plan.items.find((one) => one.id === id);
     const status = item ? files.statusOf(item) : files.causing('docs').length > 0 ? 'unmet' : 'met';
     const isOpen = files.editsOf(id).length === 0 && share.items?.find((one) => one.id === id)?.state === 'open';

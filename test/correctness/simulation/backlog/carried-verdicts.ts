@@ -1,4 +1,4 @@
-/** Carries the verdicts of an early tester by the product's rule, and checks them against the model of git. */
+/** Carries the verdicts of an earlier report by the product's rule, and checks them against the model of git. */
 
 import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
@@ -6,22 +6,19 @@ import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { decideScope } from '#work/attempt/goal/carried-verdicts.ts';
 import { withEarlyReport } from '#work/attempt/goal/early-view.ts';
 import type { RoleSetting } from '#work/attempt/goal/port.ts';
-import { testerShare } from '#work/attempt/goal/tester-share.ts';
+import { listEarlierTesters, testerShare } from '#work/attempt/goal/tester-share.ts';
 import { Violation } from '../violation.ts';
 import type { Backlog } from './backlog.ts';
 import type { Edit } from './files.ts';
 
-/** The verdicts that a tester of `commit` takes from its early report. */
-export function carryEarlyVerdicts(
-  backlog: Backlog,
-  setting: RoleSetting,
-  commit: string,
-): readonly CriterionVerdict[] {
+/** The verdicts that a tester of `commit` takes from its early report, or from an earlier round. */
+export function carryVerdicts(backlog: Backlog, setting: RoleSetting, commit: string): readonly CriterionVerdict[] {
   const record = withEarlyReport(setting.record, setting.goal, setting.tasks());
-  const { earlyCheck: early } = record;
-  if (record === setting.record || early === undefined) return [];
+  const share = testerShare({ ...setting, record });
+  const [earlier] = share.earlier;
+  if (earlier === undefined) return [];
   const { note, repository } = backlog.world;
-  const [before, after] = [backlog.filesOf(early.commit), backlog.filesOf(commit)];
+  const [before, after] = [backlog.filesOf(earlier.commit), backlog.filesOf(commit)];
   const lost = before.edits.filter((edit) => !after.edits.includes(edit));
   const differing = [...lost, ...after.edits.filter((edit) => !before.edits.includes(edit))];
   const tasks = setting.tasks().map(toJson);
@@ -35,15 +32,16 @@ export function carryEarlyVerdicts(
   );
   const restored = lost.flatMap(pathsOf).filter((path) => !after.edits.flatMap(pathsOf).includes(path));
   const difference = { filesByCommit, paths: differing.flatMap(pathsOf), restored, settings: [] };
-  const share = testerShare({ ...setting, record });
-  const { carried } = decideScope({ commit, difference, share, since: early.fence, tasks, untested: [] });
+  const since = Math.min(...listEarlierTesters({ ...setting, record }).map(({ last }) => last?.fence ?? 0));
+  const { carried } = decideScope({ commit, difference, share, since, tasks, untested: [] });
   const stale = carried.find(({ id }) => differing.some(({ item }) => item === id));
   if (stale !== undefined)
     backlog.world.fail(
       new Violation('What lands was judged', `${stale.id} was judged on other work than ${commit} has`),
     );
-  if (carried.length > 0) note(record.id, 'early verdict carried');
-  if (carried.length < share.criteria.length) note(record.id, 'early verdict not carried');
+  const kind = record === setting.record ? 'verdict' : 'early verdict';
+  if (carried.length > 0) note(record.id, `${kind} carried`);
+  if (carried.length < share.criteria.length) note(record.id, `${kind} not carried`);
   return carried;
 }
 
