@@ -25,9 +25,8 @@ export interface EarlierResult {
 const MAX_NAMED = 5;
 const MAX_NAME_CHARS = 70;
 
-/** The planner and the user both read this. */
-const CHOICE =
-  'If the goal does not ask for this change of behavior, the code must be repaired. If it does, the work is right and needs no repair, and only the user can accept it.';
+/** The planner and the user both read this. It is short, because a question shows only the start of the evidence. */
+const CHOICE = 'The code needs a repair, unless the goal asks for that change, which only the user can accept.';
 
 /**
  * `outcome` with an unmet verdict for each item that has broken earlier tests, unless the summary of that damage is among those
@@ -83,8 +82,8 @@ function describeDamage(
   const output = 'failure' in judgement ? failingAssertions(judgement.failure.output) : 'verify ran no test';
   const lines = [
     summary,
-    `The cause is the work of task ${culprit.task}.`,
     CHOICE,
+    `The cause is the work of task ${culprit.task}.`,
     given?.status !== 'met' && given?.evidence,
     output,
   ];

@@ -78,7 +78,7 @@ test.each([
   await work('b', { two: 'new' }, 'two');
   const goal = await check();
   expect([goal.status, unmetIn(goal), await outcomes()]).toEqual(['unmet', unmet, 'passed failed']);
-  expect(goal.criteria.find(({ damage }) => damage)?.evidence).toMatch(/"two".*task b.*only the user.*not ok/s);
+  expect(goal.criteria.find(({ damage }) => damage)?.evidence).toMatch(/"two".*only the user.*task b.*not ok/s);
 });
 
 test('an accepted edit is expected, and hides no other in its file', async () => {
