@@ -26,14 +26,14 @@ export interface ResultView {
 }
 
 /** Work that is past its coder. Only that in the merge queue has more than a commit. */
-export interface PassedWork {
+interface PassedWork {
   readonly record: TaskRecord;
   readonly work: Pick<RequestedWork, 'commit'> & Partial<RequestedWork>;
   readonly result: AgentResult | undefined;
 }
 
 /** Stacks work on the head, in order, and leaves out what conflicts. Task ids are bare. */
-export type StackOnHead = (passed: readonly PassedWork[]) => Promise<{
+type StackOnHead = (passed: readonly PassedWork[]) => Promise<{
   readonly commit: string;
   readonly stacked: readonly (StackedWork & { readonly taskId: string })[];
 }>;
