@@ -6,6 +6,7 @@ import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { isPerTask } from '#consensus/tasks/queue/check-key.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { recordVerifyTime } from '#work/checks/verify-time.ts';
 import { haveChecksPassed, leaveOutcome } from '#work/merge-queue/passes.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';
 import { type DetectedSetting, toCommandKeys } from '../config/detect/choice.ts';
@@ -106,6 +107,7 @@ async function tryChoices(
   const final = tried.kind === 'passed' ? withChecks(tried.checks) : choices;
   const check = { commit: order.base, task: toTriedTask(withChoices(order.task, final)) };
   if (tried.outcome !== undefined) await leaveOutcome(order, check, tried.outcome);
+  if (tried.kind === 'passed') await recordVerifyTime(order, check.task.worktree, tried.outcome.durationMs ?? 0);
   options.onPhase(tried.kind === 'passed' ? 'passed' : `${tried.failure.phase} has failed`);
   return tried.kind === 'passed'
     ? { kind: 'passed', choices: final }
