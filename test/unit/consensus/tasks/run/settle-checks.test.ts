@@ -40,7 +40,7 @@ test('other commands end the attempts that had the earlier ones, at no cost, and
   const { log, settle, tasks } = onTrial();
   settle('npm run all');
   const changed = ['queued', 'npm run all', 0];
-  expect(tasks()).toEqual([changed, changed, changed, ['claimed', 'make', 0]]);
+  expect(tasks()).toEqual([changed, changed, changed, ['running', 'make', 0]]);
   expect(log.view.requests).toMatchObject([{ status: 'waiting', worktree: { verify: 'npm run all' } }]);
 });
 
