@@ -67,7 +67,9 @@ test('work whose earlier tests cannot run on its machine is checked on another, 
   };
   const { one } = await swarm.work({ one: rewritesTest }, { one: { retries: 0 } });
   expect(one).toMatchObject({
-    failures: 0,
+    code: 'NEEDS_APPROVAL',
+    // The hold counts, and the move does not.
+    failures: 1,
     machine: 'host-agent-2',
     evidence: { earlierTests: { outcome: 'passed' } },
   });
