@@ -81,9 +81,10 @@ const GROWTH = 1.5;
 const WAIT_SHARE = 0.5;
 /**
  * The multiples of that duration for which a batch in the last stage of a run waits for a task in its checks, and in its second
- * pass. An early batch would delay the earlier tests of these tasks, which would then need another batch.
+ * pass. While further tasks lack an agent, the wait delays nothing, so it lasts longer and is for any task in progress. It still
+ * has a limit, because those tasks start from the head, and an older head causes more conflicts.
  */
-const LAST_STAGE_WAIT = { checks: 2, secondPass: 1 } as const;
+const LAST_STAGE_WAIT = { anyTask: 5, checks: 2, secondPass: 1 } as const;
 /** The size of the largest set of requests that is tried again on a failing base with each request left out once. */
 const MAX_LEFT_OUT = 8;
 
@@ -200,6 +201,7 @@ export class MergePolicy {
     if (first.index <= this.#lastBatched || isFull || isUrgent || checkKey(timed) !== checkKey(first)) return 0;
     const mayJoin = (task: CheckedTask): boolean => groupOf({ ...task, work: first.work }) === groupOf(first);
     const { durationMs } = verifyTime;
+    if (lastStage?.unsubmitted?.some(mayJoin)) return durationMs * LAST_STAGE_WAIT.anyTask;
     if (checking.some(mayJoin)) return Math.floor(durationMs * (lastStage ? LAST_STAGE_WAIT.checks : WAIT_SHARE));
     return lastStage?.secondPasses.some(mayJoin) ? durationMs * LAST_STAGE_WAIT.secondPass : 0;
   }
@@ -368,11 +370,12 @@ function waitingIn({ requests }: QueueView): readonly RequestView[] {
 }
 
 /**
- * Identifies one wait of a batch. In the last stage, a new wait begins whenever a task enters or leaves its checks, until
- * the batch is full. Before that stage, another task may depend on the batch, so only the first request counts.
+ * Identifies one wait of a batch. Once all tasks have started, a new wait begins whenever a task enters or leaves its checks,
+ * until the batch is full. Before that, further tasks will start from the head, so only the first request counts.
  */
 function waitKey({ checking, lastStage }: QueueView, waiting: readonly RequestView[]): string {
-  return [waiting[0]?.index, ...(lastStage ? checking.map(({ taskId }) => taskId) : [])].join();
+  const haveAllStarted = lastStage !== undefined && lastStage.unsubmitted === undefined;
+  return [waiting[0]?.index, ...(haveAllStarted ? checking.map(({ taskId }) => taskId) : [])].join();
 }
 
 function isLoss({ failure }: Trial): boolean {

@@ -12,7 +12,14 @@ import { leaseOf, type TaskRecord } from '../task/task.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
 import { type MachinesView, viewOfMachines } from './machines.ts';
 import { requestersOf } from './queue-lease.ts';
-import { type MergeRequest, type QueueRecord, type RequestStatus, validNotices } from './queue-record.ts';
+import {
+  isDecided,
+  isInQueue,
+  type MergeRequest,
+  type QueueRecord,
+  type RequestStatus,
+  validNotices,
+} from './queue-record.ts';
 
 /** What is needed to run the `setup` and `verify` of a task. */
 export interface CheckedTask extends Pick<TaskSpec, 'env' | 'envFrom'>, SandboxSpec {
@@ -43,9 +50,13 @@ export interface QueueView extends QueueRecord, MachinesView {
   readonly checking: readonly CheckedTask[];
   /**
    * Present if each task of the run has started or is ready to, so that none needs the next head.
-   * `secondPasses`: the tasks whose second pass is under way.
+   * `secondPasses`: the tasks whose second pass is under way. `unsubmitted` has all tasks that coders work on or that are
+   * in their checks. It is present only while a further task lacks an agent, so that the end of the run is a whole task away.
    */
-  readonly lastStage?: { readonly secondPasses: readonly CheckedTask[] };
+  readonly lastStage?: {
+    readonly secondPasses: readonly CheckedTask[];
+    readonly unsubmitted?: readonly CheckedTask[];
+  };
   /** Ids of the tasks whose attempts wait for capacity. */
   readonly awaitingAgent: readonly string[];
   /** Set while the host tries the base, and may still change the commands of the tasks. Nothing is verified meanwhile. */
@@ -102,7 +113,13 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const checking = progressing.filter(isChecking).flatMap(checkedTask);
   const secondPasses = progressing.filter(({ secondPass }) => secondPass?.state === 'due').flatMap(checkedTask);
   const runId = leased[0]?.runId;
-  const lastStage = runId !== undefined && isInLastStage(state, runId) ? { secondPasses } : undefined;
+  const unsubmitted = progressing
+    .filter(({ merge, spec }) => spec.role === undefined && !isInQueue(merge) && !isDecided(merge))
+    .flatMap(checkedTask);
+  const lastStage =
+    runId !== undefined && isInLastStage(state, runId)
+      ? { secondPasses, ...(state.index.ofRun(runId).counts.queued > 0 && { unsubmitted }) }
+      : undefined;
   const [timed] = checkedTask(state.tasks.get(queue.verifyTime?.taskId ?? ''));
   const lock = [...state.reservations.values()].find(({ paths }) => paths.includes(MERGE))?.holder;
   const isOwn = !state.instances.get(lock ?? '')?.capacity && requests.some(({ lease }) => lease?.holder === lock);

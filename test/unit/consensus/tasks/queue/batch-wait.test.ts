@@ -33,13 +33,32 @@ test('a batch waits for half the duration of verify, which arrivals do not exten
   expect(stepAt(5_000)).toEqual(['r/a', 'r/b']);
 });
 
+test('while a task lacks only an agent, a batch waits for five runs of verify, which arrivals do not extend', () => {
+  const { log, stepAt } = queueWith({ checking: ['b'] });
+  log.ok({ kind: 'cancel', taskId: 'r/next' });
+  log.held('c');
+  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 50_000 });
+  log.enqueue('b');
+  expect(stepAt(40_000)).toEqual({ kind: 'wait', forMs: 10_000 });
+  expect(stepAt(50_000)).toEqual(['r/a', 'r/b']);
+});
+
 test.each([
-  { stage: 'all tasks have started', started: ['other'] },
-  { stage: 'a task lacks only an agent', started: [] },
-])('if $stage, a batch waits for two runs of verify since a task last entered or left its checks', ({ started }) => {
+  { why: 'the last task starts', change: (log: MergeLog) => ['b', 'c', 'other'].map((name) => log.held(name)) },
+  { why: 'no task is in progress', change: (log: MergeLog) => log.ok({ kind: 'cancel', taskId: 'r/b' }) },
+])('a batch no longer waits for a coder when $why', ({ change }) => {
+  const { log, stepAt } = queueWith({ checking: [] });
+  log.ok({ kind: 'cancel', taskId: 'r/next' });
+  log.held('b');
+  expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 50_000 });
+  change(log);
+  expect(stepAt(1)).toEqual(['r/a']);
+});
+
+test('if all tasks have started, a batch waits for two runs of verify since a task last entered or left its checks', () => {
   const { log, stepAt } = queueWith();
   log.ok({ kind: 'cancel', taskId: 'r/next' });
-  for (const name of started) log.held(name);
+  log.held('other');
   expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
   log.enqueue('b');
   expect(stepAt(15_000)).toEqual({ kind: 'wait', forMs: 20_000 });
@@ -57,6 +76,7 @@ test.each([
 ])('the wait of the last stage ends when $why', ({ change }) => {
   const { log, stepAt } = queueWith({ checking: ['b'] });
   log.ok({ kind: 'cancel', taskId: 'r/next' });
+  for (const name of ['c', 'other']) log.held(name);
   expect(stepAt(0)).toEqual({ kind: 'wait', forMs: 20_000 });
   change(log);
   stepAt(0);
@@ -70,7 +90,7 @@ test.each([
   const { log, stepAt } = queueWith({ checking: [] });
   log.ok({ kind: 'raise-level', level: 11 });
   log.add('searched', { secondPass: true });
-  log.held('b');
+  for (const name of ['b', 'c', 'other']) log.held(name);
   for (const taskId of cancelled) log.ok({ kind: 'cancel', taskId });
   log.ok({
     kind: 'record-pass',
