@@ -199,15 +199,17 @@ export class HeldResult {
 
   /**
    * Verifies `commit` with the commands of `task`. A `trial` is expected to fail at times, so its failure is not shown.
-   * One that runs `beside` others prints nothing, is not repeated after a failure, and also stops on that signal.
+   * One that runs `beside` others prints nothing, is not repeated after a failure, and also stops on that signal. Files that
+   * have passed in this run pass at once, except in a `comparison` with a failure, whose cause may be the machine.
    *
    * @throws SwarmError STOPPED after the signal.
    */
   async verify(
     commit: string,
     task: TaskSpec,
-    trial?: { readonly beside: AbortSignal | undefined },
+    purpose?: 'comparison' | { readonly beside: AbortSignal | undefined },
   ): Promise<CommitVerdict> {
+    const trial = purpose === 'comparison' ? undefined : purpose;
     const { environment, onEvent, place, stateDir, trialJobs, verifyJobs } = this.#options;
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
@@ -219,6 +221,7 @@ export class HeldResult {
     const onOutput = (text: string): void => onEvent({ type: 'verify-output', text, isCheck: true });
     const { show: onWait } = hostWaitOptions(this.#options);
     const verdict = await this.port.verifyCommit(commit, {
+      acceptsKnown: purpose !== 'comparison',
       environment,
       onOutput,
       onTurn: (reason) => reason !== undefined && this.say(reason),

@@ -69,6 +69,7 @@ export async function verifyTarget(
     return await result.verify(
       target,
       check.worktree ? { ...check, worktree: { ...check.worktree, base: target } } : check,
+      'comparison',
     );
   } catch (error) {
     if (!(error instanceof SwarmError) || error.details.outage !== 'sandbox') throw error;
@@ -83,14 +84,17 @@ export async function needsWork(result: HeldResult, check: TaskSpec): Promise<bo
   const start = await startOf(result);
   if (start === undefined) return false;
   result.say('verifying the commit at which the run started');
-  return (await result.verify(start, check)).kind === 'failed' && (await verdictBefore(result, check)) === 'passed';
+  return (
+    (await result.verify(start, check, 'comparison')).kind === 'failed' &&
+    (await verdictBefore(result, check)) === 'passed'
+  );
 }
 
 async function verdictBefore(result: HeldResult, check: TaskSpec): Promise<'passed' | 'failed' | 'unknown'> {
   const before = await resultBeforeUpdates(result);
   if (before === undefined) return 'unknown';
   result.say('verifying the result as it was before the update');
-  return (await result.verify(before, check)).kind;
+  return (await result.verify(before, check, 'comparison')).kind;
 }
 
 /** The commit at which the first run of the result started. Undefined if git no longer has it. */

@@ -23,6 +23,8 @@ interface Check {
   readonly verifyJobs: number | undefined;
   /** Run `setup` even if its output could be reused. */
   readonly isFresh?: boolean;
+  /** Whether an earlier pass of the same files in this run replaces the first try. */
+  readonly acceptsKnown?: boolean;
   /** Do not run the commands again after a failure. */
   readonly isOnce?: boolean;
   readonly signal: AbortSignal;
@@ -76,7 +78,8 @@ export async function verifyOnce(parent: string, check: Check): Promise<CheckOut
   });
   const taskId = qualifiedId(place.run, id);
   const task = { taskId, attempts: 1, env, worktree, ...present({ envFrom }), ...sandboxSpecOf(check.task) };
-  const candidate = await workspace.stack({ parent, batch: { task, requests: [], isFresh }, signal });
+  const batch = { task, requests: [], isFresh, acceptsKnown: check.acceptsKnown ?? false };
+  const candidate = await workspace.stack({ parent, batch, signal });
   try {
     return await candidate.verify({ onOutput, onTurn, onWait, signal, ...present({ onPhase, onSetupOutput }) });
   } finally {

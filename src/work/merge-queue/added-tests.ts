@@ -6,9 +6,8 @@
 import { type Batch, hasAddedTests } from '#consensus/tasks/queue/merge-policy.ts';
 import { commitTree, findEditsBetween, writeEarlierTree } from '../checks/earlier-tests/earlier-tree.ts';
 import { foundNoTests } from '../checks/earlier-tests/judge.ts';
-import { treeOf, type Worktree } from '../git/place.ts';
-import type { CheckOutcome, TestHistory, VerifyRun } from './port.ts';
-import { mayDependOnTasks } from './test-references.ts';
+import type { Worktree } from '../git/place.ts';
+import type { CheckOutcome } from './port.ts';
 
 interface AddedTestsOrder {
   /** The batch, without the requests that could not be stacked. */
@@ -17,8 +16,7 @@ interface AddedTestsOrder {
   readonly baseline: string;
   /** The commit of the candidate. */
   readonly commit: string;
-  readonly history: Pick<TestHistory, 'read'>;
-  /** Runs `setup` and `verify` in a clean checkout of a commit. */
+  /** Runs `setup` and `verify` in a clean checkout of a commit, unless its files are known to pass. */
   verify(commit: string): Promise<CheckOutcome>;
 }
 
@@ -39,17 +37,6 @@ export async function passesEarlierTests(checkout: Worktree, order: AddedTestsOr
   // Merged work may have moved a file, or added the same lines, so that the baseline lacks its earlier version.
   if (edits === undefined || ![...edited].every((path) => edits.files.includes(path))) return false;
   const tree = await writeEarlierTree(checkout, edits, `${setup}\n${verify}`);
-  if (tree === (await treeOf(checkout.place, baseline)) && (await hasBaselinePassed(order))) return true;
   const outcome = await order.verify(await commitTree(checkout, tree, commit));
-  return outcome.kind === 'passed' && !isEmptyRun(outcome);
-}
-
-async function hasBaselinePassed({ baseline, batch: { task }, history }: AddedTestsOrder): Promise<boolean> {
-  if (mayDependOnTasks(task)) return false;
-  const latest = (await history.read({ commit: baseline, task })).at(-1);
-  return latest?.hasPassed === true && latest.subject === '' && !isEmptyRun(latest);
-}
-
-function isEmptyRun({ tests }: Pick<VerifyRun, 'tests'>): boolean {
-  return foundNoTests({ failure: undefined, tests });
+  return outcome.kind === 'passed' && !foundNoTests({ failure: undefined, tests: outcome.tests });
 }

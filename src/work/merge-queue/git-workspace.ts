@@ -29,7 +29,7 @@ import { taskEnvironment } from '../worktree/steps/task-environment.ts';
 import { judgedWork, passesEarlierTests } from './added-tests.ts';
 import { explainBaseFailure } from './base-failure.ts';
 import { recordBaseVerdict, ruleOutSandbox } from './blocked-base.ts';
-import { earlyLockOf, leaveOutcome, recordPassedChecks, takeOutcome } from './passes.ts';
+import { earlyLockOf, recordPassedChecks, takeOutcome } from './passes.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from './port.ts';
 import { checkCleanUnlessOutage, setupKeyOf } from './setup-outage.ts';
 import { commitWithoutSuite, countDeclaredTests } from './suite-files.ts';
@@ -90,7 +90,7 @@ export class GitWorkspace implements MergeWorkspace {
     const unlock = await lockOneOf([earlyLockOf(await this.#open(), batch.task)], { hasHeartbeat: true, timeoutMs: 0 });
     try {
       const candidate = await this.#stack(order, 'early');
-      if (candidate.conflicts.length > 0) candidate.release();
+      if (candidate.conflicts.length > 0 || candidate.commit === order.parent) candidate.release();
       else await candidate.verify({ signal, onOutput: () => undefined }).finally(candidate.release);
     } finally {
       unlock();
@@ -128,29 +128,42 @@ export class GitWorkspace implements MergeWorkspace {
     if (tried !== undefined) {
       options.onOutput(`${parent.slice(0, 12)} has ${tried.kind} verify in the trial of the base\n`);
       await recordBaseVerdict(place, task, tried.kind === 'failed' ? tried.failure : undefined);
+      if (tried.kind === 'passed') await this.tests.keepOutcome({ commit: parent, task }, tried);
       return tried;
     }
-    const takesEarly = turn === 'queue' && requests.length > 0 && !isFresh && existsSync(earlyLockOf(place, task));
-    if (takesEarly) (await lockOneOf([earlyLockOf(place, task)], { hasHeartbeat: true, signal }))();
-    const verify = async (part: 'earlier' | 'own', stacked: Stacked): Promise<CheckOutcome> => {
-      const check = async () => ({ commit: await treeOf(place, stacked.commit), part, task });
+    const awaitsEarly = turn === 'queue' && requests.length > 0 && !isFresh && existsSync(earlyLockOf(place, task));
+    if (awaitsEarly) (await lockOneOf([earlyLockOf(place, task)], { hasHeartbeat: true, signal }))();
+    // Outside a backlog, work that changes no file may have an effect elsewhere, which only `verify` can see.
+    const hasOnlyFiles = candidate.commit !== parent || task.worktree.commitPerItem;
+    const acceptsKnown = requests.length === 0 ? batch.acceptsKnown : hasOnlyFiles;
+    const verify = (part: 'earlier' | 'own', stacked: Stacked): Promise<CheckOutcome> => {
       if (part === 'earlier') options.onOutput(ANNOUNCEMENTS.earlier);
-      const known = takesEarly ? await takeOutcome(place, await check()) : undefined;
-      if (known !== undefined) options.onOutput((known.kind === 'passed' ? known : known.failure).output);
-      const order = { ...stacked, isFresh: isFresh && part === 'own', task };
-      const outcome = known ?? (await this.#verify(checkout, order, { taskIds, ...options }));
-      if (turn === 'early') await leaveOutcome(place, await check(), outcome);
-      return outcome;
+      const order = { ...stacked, acceptsKnown: acceptsKnown ?? false, isFresh: isFresh && part === 'own', task, turn };
+      return this.#verifyUnlessKnown(checkout, order, { taskIds, ...options });
     };
     if (!requests.some(hasAddedTests)) return verify('own', candidate);
     const base = await stack(checkout, judgedWork({ ...batch, requests }), { parent, signal });
     const earlier = (commit: string) => verify('earlier', { ...base, commit, stacked: [] });
     const commits = { baseline: base.commit, commit: candidate.commit };
-    const order = { ...commits, batch: { ...batch, requests }, history: this.tests, verify: earlier };
+    const order = { ...commits, batch: { ...batch, requests }, verify: earlier };
     if (base.conflicts.length > 0 || !(await passesEarlierTests(checkout, order)))
       return { kind: 'failed', failure: UNCHECKED };
     const outcome = await verify('own', candidate);
     return outcome.kind === 'passed' ? { ...outcome, passesEarlierTests: true } : outcome;
+  }
+
+  /** Takes the known outcome if the order accepts one, and keeps a pass. An early failure is kept too, for the holder. */
+  async #verifyUnlessKnown(
+    checkout: Worktree,
+    order: Stacked & Omit<Batch, 'requests'> & { readonly turn: Turn },
+    options: Parameters<Candidate['verify']>[0],
+  ): Promise<CheckOutcome> {
+    if (order.task.worktree.verify === undefined) return { kind: 'passed', output: '' };
+    const known = order.acceptsKnown && !order.isFresh ? await this.tests.takeOutcome(order) : undefined;
+    if (known !== undefined) options.onOutput((known.kind === 'passed' ? known : known.failure).output);
+    const outcome = known ?? (await this.#verify(checkout, order, options));
+    await this.tests.keepOutcome(order, outcome.kind === 'passed' || order.turn === 'early' ? outcome : undefined);
+    return outcome;
   }
 
   async #verify(
@@ -159,8 +172,7 @@ export class GitWorkspace implements MergeWorkspace {
     { taskIds = stacked.map(({ taskId }) => taskId), ...options }: Parameters<Candidate['verify']>[0],
   ): Promise<CheckOutcome> {
     const { environment: own, swarmRoot, variables, verifyJobs: jobs } = this.#options;
-    const { directory, setup, testReport: report, verify } = task.worktree;
-    if (verify === undefined) return { kind: 'passed', output: '' };
+    const { directory, setup, testReport: report, verify = '' } = task.worktree;
     await makeClean(checkout, commit, options);
     const environment = {
       ...taskEnvironment(task, own, checkout),

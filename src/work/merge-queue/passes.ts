@@ -11,12 +11,11 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, rm, writeFile } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { REJECTION_CODES } from '#consensus/tasks/commands/queue-command.ts';
 import { checkKey, isPerTask } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { gitFolder, type RunPlace } from '../git/place.ts';
 import type { Checked, CheckOutcome } from './port.ts';
-import { ifUnusable, storedResults } from './test-history.ts';
+import { ifUnusable, storedOutcome } from './test-history.ts';
 import { mayDependOnTasks } from './test-references.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
@@ -24,27 +23,7 @@ type Repository = Pick<RunPlace, 'repository'>;
 /** How long a pass waits for its run. One whose run never started says little about the machine on another day. */
 const MAX_PASS_AGE_MS: Millis = 60 * 60_000;
 
-const outcomeSchema = z.object({
-  commit: z.string(),
-  durationMs: z.int().nonnegative().exactOptional(),
-  tests: storedResults.exactOptional(),
-  isSetupReused: z.boolean().exactOptional(),
-  notice: z.string().exactOptional(),
-  output: z.string().default(''),
-  failure: z
-    .object({
-      code: z.enum(REJECTION_CODES),
-      reason: z.string(),
-      output: z.string(),
-      ignored: z.array(z.string()).exactOptional(),
-    })
-    .exactOptional(),
-});
-
-/** A check whose outcome is left to a merge queue: that of its base, or of a batch with its earlier tests or its own. */
-export interface LeftCheck extends Checked {
-  readonly part?: 'earlier' | 'own';
-}
+const trialSchema = z.object({ commit: z.string() }).and(storedOutcome);
 
 /** Records that the `setup` and `verify` of a task have passed on some commit. */
 export async function recordPassedChecks(place: Repository, task: CheckedTask): Promise<void> {
@@ -57,27 +36,27 @@ export function haveChecksPassed(place: Repository, task: CheckedTask): boolean 
   return existsSync(fileOf(place, task));
 }
 
-/** Leaves the outcome for a commit or a tree to the merge queue that is about to verify it. It replaces the one before. */
-export async function leaveOutcome(place: Repository, check: LeftCheck, outcome: CheckOutcome): Promise<void> {
+/** Leaves the outcome of the trial of a base to the merge queue that is about to verify it. It replaces the one before. */
+export async function leaveOutcome(place: Repository, check: Checked, outcome: CheckOutcome): Promise<void> {
   if (outcome.tests?.isPartial) return;
-  await write(outcomeFileOf(place, check), JSON.stringify({ format: 1, commit: check.commit, ...outcome }));
+  await write(outcomeFileOf(place, check.task), JSON.stringify({ format: 1, commit: check.commit, ...outcome }));
 }
 
 /**
  * What `leaveOutcome` has left for this commit and these checks; undefined if there is nothing. It is returned only
  * once, because a queue verifies the same files again to confirm a failure, or to learn whether the machine still works.
  */
-export async function takeOutcome(place: Repository, check: LeftCheck): Promise<CheckOutcome | undefined> {
+export async function takeOutcome(place: Repository, check: Checked): Promise<CheckOutcome | undefined> {
   if (mayDependOnTasks(check.task)) return undefined;
-  const file = outcomeFileOf(place, check);
+  const file = outcomeFileOf(place, check.task);
   const take = async (): Promise<CheckOutcome | undefined> => {
     const [text, { mtimeMs }] = await Promise.all([readFile(file, 'utf8'), stat(file)]);
-    const stored = outcomeSchema.safeParse(parseJson(text, file)).data;
+    const stored = trialSchema.safeParse(parseJson(text, file)).data;
     if (stored?.commit !== check.commit) return undefined;
     await rm(file);
     if (Date.now() - mtimeMs > MAX_PASS_AGE_MS) return undefined;
-    const { commit: _commit, failure, ...rest } = stored;
-    return failure === undefined ? { ...rest, kind: 'passed' } : { ...rest, kind: 'failed', failure };
+    const { commit: _commit, ...outcome } = stored;
+    return outcome;
   };
   return take().catch(ifUnusable);
 }
@@ -87,8 +66,8 @@ export function earlyLockOf(place: Repository, task: CheckedTask): string {
   return `${fileOf(place, task)}-early`;
 }
 
-function outcomeFileOf(place: Repository, { part, task }: LeftCheck): string {
-  return `${fileOf(place, task)}${part === undefined ? '' : `-${part}`}.json`;
+function outcomeFileOf(place: Repository, task: CheckedTask): string {
+  return `${fileOf(place, task)}.json`;
 }
 
 function write(file: string, text: string): Promise<void> {

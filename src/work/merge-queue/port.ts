@@ -36,9 +36,13 @@ export interface QueueLog extends CommandLog {
 
 /**
  * The outcome of `setup` and `verify`. `output` is the end of the output of `verify`, and `tests` is absent if `verify`
- * is not a known test runner.
+ * is not a known test runner. With `isKnown`, nothing has run, and the outcome is that of an earlier run on the same files.
  */
-export type CheckOutcome = { readonly tests?: TestResults; readonly isSetupReused?: boolean } & (
+export type CheckOutcome = {
+  readonly tests?: TestResults;
+  readonly isSetupReused?: boolean;
+  readonly isKnown?: true;
+} & (
   | {
       readonly kind: 'passed';
       /** Present if the candidate has work with `addedTests`. */

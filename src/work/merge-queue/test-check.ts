@@ -50,7 +50,9 @@ export class TestCheck {
       isBase || outcome.kind === 'failed' ? outcome : await this.#compare(commit, outcome);
     const suites = compared.kind === 'passed' ? compared.suites : undefined;
     const run = { ...this.#references.runOf(outcome), ...present({ suites }) };
-    if (isBase || compared.kind === 'passed') await workspace.tests.add({ commit, task }, run);
+    // One run must not count as two, which would confirm a loss.
+    const isCounted = reported.isKnown && (await this.#references.hasRun(commit));
+    if (!isCounted && (isBase || compared.kind === 'passed')) await workspace.tests.add({ commit, task }, run);
     return { ...compared, ...(reported.isSetupReused && { isSetupReused: true }) };
   }
 

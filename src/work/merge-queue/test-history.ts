@@ -1,4 +1,4 @@
-/** Keeps the test results of recent trees in the git directory, where the next holder on this machine finds them. */
+/** Keeps the outcomes and test results of a run's recent trees in the git directory, where all processes of this machine find them. */
 
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { hasCode, ifMissing, ifSwarmError, isSystemError } from '#base/errors/er
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, rm, writeAtomically } from '#base/shell/files.ts';
+import { REJECTION_CODES } from '#consensus/tasks/commands/queue-command.ts';
 import { confinementKey } from '#consensus/tasks/queue/check-key.ts';
 import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
@@ -16,7 +17,8 @@ import { gitAt, type RunPlace, treeOf } from '../git/place.ts';
 import { isTestFile } from '../worktree/files/test-files.ts';
 import { recordFolder } from '../worktree/record/record.ts';
 import { taskEnvironment } from '../worktree/steps/task-environment.ts';
-import type { Checked, TestHistory, VerifyRun } from './port.ts';
+import type { Checked, CheckOutcome, TestHistory, VerifyRun } from './port.ts';
+import { mayDependOnTasks } from './test-references.ts';
 import { withheldVariables } from './withheld-variables.ts';
 
 /** The most files that are kept for one queue. Each has the runs of one tree with the same commands and variables. */
@@ -26,14 +28,36 @@ const MAX_RUNS = 3;
 const count = z.int().nonnegative();
 const names = z.array(z.string());
 /** Complete `TestResults`, as they are stored. */
-export const storedResults = z.object({
+const storedResults = z.object({
   counts: z.object({ passed: count, failed: count, skipped: count, packages: z.int().positive().exactOptional() }),
   runners: names,
   names: z.object({ passed: names, failed: names, skipped: names }).exactOptional(),
   scopes: names.exactOptional(),
   isNamed: z.boolean(),
 });
+const outcomeFields = { tests: storedResults.exactOptional(), isSetupReused: z.boolean().exactOptional() };
+/** A `CheckOutcome` with complete test results, as it is stored. */
+export const storedOutcome = z.union([
+  z.object({
+    ...outcomeFields,
+    kind: z.literal('passed').default('passed'),
+    durationMs: count.exactOptional(),
+    notice: z.string().exactOptional(),
+    output: z.string().default(''),
+  }),
+  z.object({
+    ...outcomeFields,
+    kind: z.literal('failed'),
+    failure: z.object({
+      code: z.enum(REJECTION_CODES),
+      reason: z.string(),
+      output: z.string(),
+      ignored: names.exactOptional(),
+    }),
+  }),
+]);
 const fileSchema = z.object({
+  outcome: storedOutcome.optional(),
   runs: z.array(
     z.object({
       hasPassed: z.boolean(),
@@ -43,6 +67,13 @@ const fileSchema = z.object({
     }),
   ),
 });
+
+/** What is known of one tree with the same commands and variables. */
+interface TreeRecord {
+  readonly runs: readonly VerifyRun[];
+  /** The outcome that can replace the next run. */
+  readonly outcome?: CheckOutcome | undefined;
+}
 
 /** Matches a command that runs tests: a runner, or a tool with the argument `test`. The shell's `test` has no word before it. */
 const TEST_COMMAND =
@@ -63,15 +94,34 @@ export class StoredTestHistory implements TestHistory {
   }
 
   async read(checked: Checked): Promise<readonly VerifyRun[]> {
-    return (await readRuns(await this.#fileOf(checked)).catch(ifUnusable)) ?? [];
+    return (await readRecord(await this.#fileOf(checked)).catch(ifUnusable))?.runs ?? [];
   }
 
-  async add(checked: Checked, run: VerifyRun): Promise<void> {
+  add(checked: Checked, run: VerifyRun): Promise<void> {
+    return this.#update(checked, (record) => ({ ...record, runs: [...record.runs, run].slice(-MAX_RUNS) }));
+  }
+
+  /** Keeps an outcome for `takeOutcome`, in place of the one before. Undefined only removes that. */
+  async keepOutcome(checked: Checked, outcome: CheckOutcome | undefined): Promise<void> {
+    if (mayDependOnTasks(checked.task)) return;
+    await this.#update(checked, (record) => ({ ...record, outcome: outcome?.tests?.isPartial ? undefined : outcome }));
+  }
+
+  /** The outcome that is kept for the same files and checks. A failure is returned only once, so that it is still confirmed. */
+  async takeOutcome(checked: Checked): Promise<CheckOutcome | undefined> {
+    if (mayDependOnTasks(checked.task)) return undefined;
+    const { outcome } = (await readRecord(await this.#fileOf(checked)).catch(ifUnusable)) ?? {};
+    if (outcome?.kind === 'failed') await this.keepOutcome(checked, undefined);
+    return outcome && { ...outcome, isKnown: true };
+  }
+
+  async #update(checked: Checked, change: (record: TreeRecord) => TreeRecord): Promise<void> {
     const [folder, file] = [await this.#folder(), await this.#fileOf(checked)];
     const write = async (): Promise<void> => {
-      const runs = [...(await readRuns(file)), run].slice(-MAX_RUNS);
+      const record = change(await readRecord(file));
+      if (record.runs.length === 0 && record.outcome === undefined) return rm(file, { force: true });
       await mkdir(folder, { recursive: true, mode: 0o700 });
-      await writeAtomically(file, JSON.stringify({ format: 1, runs }), { mode: 0o600 });
+      await writeAtomically(file, JSON.stringify({ format: 1, ...record }), { mode: 0o600 });
       await removeOldest(folder);
     };
     await write().catch(ifUnusable);
@@ -84,7 +134,7 @@ export class StoredTestHistory implements TestHistory {
     const files = ((await readdir(folder).catch(ifUnusable)) ?? []).filter((name) => name.startsWith(commandKey(task)));
     let isPlain = false;
     for (const name of files) {
-      const runs = (await readRuns(join(folder, name)).catch(ifUnusable)) ?? [];
+      const runs = (await readRecord(join(folder, name)).catch(ifUnusable))?.runs ?? [];
       if (runs.some(({ tests }) => tests !== undefined)) return true;
       isPlain ||= runs.some(({ hasPassed }) => hasPassed);
     }
@@ -139,13 +189,13 @@ function hashOf(value: unknown): string {
 }
 
 /**
- * Reads the runs in a file; empty if it is missing or corrupt.
+ * Reads the record in a file; empty if it is missing or corrupt.
  *
  * @throws SwarmError DATA_FOREIGN if a later release wrote the file.
  */
-async function readRuns(file: string): Promise<readonly VerifyRun[]> {
+async function readRecord(file: string): Promise<TreeRecord> {
   const text = await readFile(file, 'utf8').catch(ifMissing);
-  return text === undefined ? [] : (fileSchema.safeParse(parseJson(text, file)).data?.runs ?? []);
+  return (text === undefined ? undefined : fileSchema.safeParse(parseJson(text, file)).data) ?? { runs: [] };
 }
 
 async function removeOldest(folder: string): Promise<void> {

@@ -132,7 +132,7 @@ export class TestReferences {
     onOutput(`verifying ${commit.slice(0, 12)}, to compare its tests (its output is not shown)\n`);
     const candidate = await workspace.stack({
       parent: commit,
-      batch: { task, requests: [], isFresh: runs.length > 0 },
+      batch: { task, requests: [], isFresh: runs.length > 0, acceptsKnown: true },
       signal,
     });
     const options = { onOutput: () => undefined, onTurn, onWait, signal, taskIds: this.#taskIds };
@@ -151,6 +151,11 @@ export class TestReferences {
     const candidate = await workspace.stack({ parent, batch: { ...batch, requests }, signal });
     candidate.release();
     return candidate.conflicts.length === 0 ? [candidate.commit] : [...new Set([parent, batch.onto ?? parent])];
+  }
+
+  /** Whether the history has a run of the queue on the files of `commit`. */
+  async hasRun(commit: string): Promise<boolean> {
+    return (await this.#recall(commit)).runs.some((run) => this.#isOwn(run));
   }
 
   /** An outcome as the history keeps it. */

@@ -38,6 +38,11 @@ export interface Batch {
   readonly onto?: string;
   /** `setup` must run even if its output could be reused, because a failure may be final. */
   readonly isFresh?: boolean;
+  /**
+   * Whether a batch without requests accepts the outcome of an earlier run on the same files, as one with requests does. By
+   * default it does not, because it may have to show that the machine still works. `isFresh` overrides this.
+   */
+  readonly acceptsKnown?: boolean;
 }
 
 export type PolicyStep =

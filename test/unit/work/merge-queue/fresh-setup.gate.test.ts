@@ -42,6 +42,29 @@ test('landing repeats a failure with a fresh setup, and does not call it flaky',
   expect(output.join('')).toMatch(/\(reused\).*running it again/s);
 });
 
+test.each([
+  { why: 'is used for another commit with the same files', acceptsKnown: true, kind: 'passed' },
+  { why: 'is not used by default', kind: 'failed' },
+  { why: 'does not replace a repetition', acceptsKnown: true, isFresh: true, kind: 'failed' },
+  { why: 'is void after a failure', acceptsKnown: true, failsFirst: true, kind: 'failed' },
+  { why: 'does not hold for other variables', acceptsKnown: true, env: { A: '1' }, kind: 'failed' },
+  {
+    why: 'does not hold if a script may read the ids of tasks',
+    acceptsKnown: true,
+    more: { batch: 1 },
+    kind: 'failed',
+  },
+])('a known pass $why', async ({ env = {}, failsFirst, kind, more, why: _why, ...flags }) => {
+  const { check, repository } = await withStoredOutput();
+  const { base, run } = check.task.worktree;
+  const task = { ...check.task, worktree: { base, run, verify: 'test ! -e ~/broken', ...more } };
+  await verifyOnce(base, { ...check, task });
+  write(repository.folder, { broken: '' });
+  if (failsFirst) await verifyOnce(base, { ...check, task });
+  const copy = repository.git('commit-tree', '-m', 'Copy', '-p', base, `${base}^{tree}`);
+  expect(await verifyOnce(copy, { ...check, ...flags, task: { ...task, env } })).toMatchObject({ kind });
+});
+
 test('stored output does not hide an outage from the probe', async () => {
   const { check, repository } = await withStoredOutput();
   write(repository.folder, { offline: '' });

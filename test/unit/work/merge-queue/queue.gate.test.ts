@@ -174,6 +174,21 @@ test('submitted work is merged by another worker when its own has stopped', asyn
   expect(swarm.calls).toEqual(['a']);
 });
 
+/** Logs the files of each run. */
+const LISTING = 'ls | xargs >> ~/batches';
+
+test('a new holder does not verify the files that have passed under the last one', async () => {
+  const swarm = new WorktreeSwarm({ verify: LISTING });
+  const fences = new Set<number>();
+  swarm.beforeCommand = (command) => {
+    if (command.kind !== 'decide-merge' || fences.add(command.fence).size > 1) return;
+    swarm.log.ok({ kind: 'release-queue', queue: 'r1', fence: command.fence });
+  };
+  expect((await swarm.work(ownFiles('a'))).a).toMatchObject({ state: 'completed', verified: true });
+  expect(fences.size).toBe(2);
+  expect(batchesOf(swarm).filter((files) => files === 'a a.txt')).toHaveLength(1);
+});
+
 test('a holder whose clone lacks the commits leaves the queue to another, and blames no work', async () => {
   const swarm = new WorktreeSwarm({ verify: GATED, agents: 2, machines: 'several' });
   const worktree = { run: 'r1', base: swarm.repository.git('rev-parse', 'main'), verify: GATED };
