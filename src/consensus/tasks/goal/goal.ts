@@ -1,6 +1,5 @@
 /** What the log records about the goal of a run. It belongs to log level 7, unless it names a later level. */
 
-import type { EarlierTests } from '../task/evidence.ts';
 import type { IssueReading } from './issue-reading.ts';
 import type { ItemJson, ItemOutcome, ItemProof, PlannedItem } from './item.ts';
 import type { FindingSeverity } from './severity.ts';
@@ -130,9 +129,11 @@ export interface GoalCheck {
 }
 
 /** The earlier tests of the task with the bare id `task`, as a goal check has found them. */
-export interface CheckedTests extends Pick<EarlierTests, 'failing' | 'isUnaccepted'> {
+export interface CheckedTests {
   readonly task: string;
   readonly outcome: 'failed' | 'passed';
+  readonly failing: readonly string[];
+  readonly isUnaccepted?: true;
 }
 
 /** A task as the planner of a running run may write it. Ids are bare. The id of an existing task replaces its work. */
