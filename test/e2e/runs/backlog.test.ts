@@ -68,7 +68,7 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect(ended.stdout).toMatch(/For the release notes\n {2}- #1: It greets\..*5 smaller notes/s);
   expect(project.read('writers')).toBe('writer\n');
   expect(ended.stdout).toContain('gh issue close --repo=acme/app 1\n');
-  expect(repository.git('log', '-1', '--format=%B', 'main')).toMatch(/^Greet \(#1\)\n\nFixes \(#2\)\n/);
+  expect(repository.git('log', '-1', '--format=%B', 'main')).toMatch(/^Greet \(acme\/app#1\)\n\nFixes \(#2\)\n/);
   expect((await backlog.command('status')).stdout).toContain('has 2 open items: item-2, item-3');
   expect((await backlog.command('task', 'answer', 'item-2', 'x')).stderr).toMatch(/task follow-up.*item-2, .*item-3/);
   const { run } = await backlog.show();
