@@ -28,7 +28,7 @@ describe('once the faults of a night stop, the run lands or waits for a decision
   const seen = new Set<string>();
 
   // The fixed seeds have every kind of event.
-  test.each([1, 1 + SEEDS_PER_PART, 81, SEED + 2 * SEEDS_PER_PART])('from seed %i on', async (first) => {
+  test.each([1, 1 + SEEDS_PER_PART, 81, 96, SEED + 2 * SEEDS_PER_PART])('from seed %i on', async (first) => {
     for (let seed = first; seed < first + SEEDS_PER_PART; seed++) {
       const { counts, failure } = await simulateMachines({ seed, isNight: true });
       const command = `npm run suite sim -- --hosts --seed ${seed} --trace`;
@@ -63,6 +63,8 @@ interface Row {
   /** An event that shows that the night went as intended. */
   readonly event: string;
   readonly userLands?: true;
+  /** By the number of testers, a seed other than 1 in which the user's choices lead to `event`. */
+  readonly seeds?: Readonly<Record<number, number>>;
 }
 
 /** The run starts on `beta`, which has joined `alpha` and has another client. */
@@ -100,6 +102,8 @@ const ROWS: readonly Row[] = [
       ['push', 'no remote'],
       ['push', 'interrupt'],
     ],
+    // A user who resumes on another machine has no conflict there.
+    seeds: { 3: 3 },
     event: 'result reconciled',
   },
   {
@@ -134,7 +138,7 @@ const ROWS: readonly Row[] = [
 const CASES = ROWS.flatMap((row) => [1, 3].map((areas) => ({ ...row, areas })));
 
 test.each(CASES)('with $areas testers, every property holds when $why', async (row) => {
-  const { areas, event, script, userLands = false } = row;
+  const { areas, event, script, seeds, userLands = false } = row;
   const incidents = script.map(([at, kind]) => ({ at, kind, durationMs: LONG_MS }));
   const plan = {
     areas,
@@ -143,7 +147,7 @@ test.each(CASES)('with $areas testers, every property holds when $why', async (r
     starter: 'beta',
     unmetCriteria: 0,
   };
-  const { counts, failure } = await simulateMachines({ seed: 1, isNight: true, plan });
+  const { counts, failure } = await simulateMachines({ seed: seeds?.[areas] ?? 1, isNight: true, plan });
   expect(failure, `${failure?.message}\n${failure?.tail.join('\n')}`).toBeUndefined();
   expect([...counts.keys()]).toContain(event);
 });
