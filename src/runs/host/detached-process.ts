@@ -1,6 +1,5 @@
 /** Starts the process `run-host`, and carries its reports until its job has started. */
 
-import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -8,6 +7,7 @@ import { asSwarmError, type ErrorCode, type ErrorKind, ifSystemError, SwarmError
 import { mkdir, rename } from '#base/shell/files.ts';
 import { spawnOwn } from '#base/shell/own-environment.ts';
 import { sendToParent } from '#base/shell/parent-channel.ts';
+import type { Spawned } from '#base/shell/spawn.ts';
 import { hostLogOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { describeExit, openLog } from '#swarm/hosting/child.ts';
@@ -26,7 +26,7 @@ type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
 
 /** A `run-host` that has been started. */
 export interface HostProcess {
-  readonly child: ChildProcess;
+  readonly child: Extract<Spawned, { readonly kind: 'running' }>['child'];
   readonly logFile: string;
   /** Resolves when the process has ended, with the error to report if that is too early. */
   readonly exited: Promise<SwarmError>;

@@ -7,9 +7,9 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { discardTrials } from '#work/worktree/planning-checkout.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { RunContext } from '../record/context.ts';
-import { type BaseVerdict, type SearchOptions, searchChecks, type TrialOrder } from './check-search.ts';
+import { type BaseVerdict, type CheckSearchOptions, searchChecks, type TrialOrder } from './check-search.ts';
 
-export interface TrialListener extends Pick<RunContext, 'warn'>, Pick<SearchOptions, 'onPhase'> {}
+export interface TrialListener extends Pick<RunContext, 'warn'>, Pick<CheckSearchOptions, 'onPhase'> {}
 
 /** A trial that has started. Its owner must `stop` it. */
 export interface BaseTrial {
@@ -41,7 +41,7 @@ export function startBaseTrial(
 
 /** Calls `search`, which returns the final verdict, and keeps its progress. */
 export function followTrial(
-  search: (options: SearchOptions & TrialListener) => Promise<BaseVerdict>,
+  search: (options: CheckSearchOptions & TrialListener) => Promise<BaseVerdict>,
   first: TrialListener,
 ): BaseTrial {
   let listener = first;

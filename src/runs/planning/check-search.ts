@@ -31,7 +31,7 @@ export interface TrialOrder extends Omit<CheckedRepository, 'notes'> {
   readonly choices: readonly DetectedSetting[];
 }
 
-export interface SearchOptions extends Pick<CheckTrialOptions, 'onPhase' | 'signal'> {
+export interface CheckSearchOptions extends Pick<CheckTrialOptions, 'onPhase' | 'signal'> {
   /**
    * Called whenever a `setup` has passed, with the commands that apply if all else passes too. They have all checks of CI,
    * so that a run which starts with them usually keeps them, and never has too few.
@@ -59,7 +59,11 @@ export function trialOrderOf(
  *
  * @throws the reason of `signal`
  */
-export async function searchChecks(order: TrialOrder, options: SearchOptions, context: Context): Promise<BaseVerdict> {
+export async function searchChecks(
+  order: TrialOrder,
+  options: CheckSearchOptions,
+  context: Context,
+): Promise<BaseVerdict> {
   const first = await tryChoices(order, [], options, context);
   if (first.kind !== 'failed') return first;
   const { environment } = context;
@@ -90,7 +94,7 @@ function lacksSetup(verdict: BaseVerdict): boolean {
 async function tryChoices(
   order: TrialOrder,
   choices: readonly DetectedSetting[],
-  { onOpen, ...options }: SearchOptions,
+  { onOpen, ...options }: CheckSearchOptions,
   context: Context,
 ): Promise<BaseVerdict> {
   const detected = findDetected('verify', order);

@@ -32,7 +32,6 @@ import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { possibleRoots } from '#work/worktree/checkout/directory-names.ts';
 import { defaultRoot } from '#work/worktree/checkout/worktree-root.ts';
-import type { DetectedSetting } from '../config/detect/choice.ts';
 import {
   existingPath,
   findCheckout,
@@ -80,14 +79,17 @@ const merging = z.pipe(
 const startKeys = storedFields<StartFields>(Object.fromEntries(FIXED_KEYS.map((key) => [key, FILE_ONLY[key]])));
 const projectKeys = storedFields<ProjectKeys>(Object.fromEntries(PROJECT_KEYS.map((key) => [key, KEYS[key]])));
 const texts = z.readonly(z.array(z.string()));
-const choices: z.ZodMiniType<readonly DetectedSetting[]> = z.array(
-  z.object({
-    what: z.enum(['client', 'setup', 'verify']),
-    value: z.nullable(z.string()),
-    reason: z.string(),
-    source: z.exactOptional(z.enum(['request', 'project-file'])),
-    ci: z.exactOptional(z.object({ checks: texts, others: texts })),
-  }),
+/** A list of `DetectedSetting`. */
+const choices = z.readonly(
+  z.array(
+    z.object({
+      what: z.enum(['client', 'setup', 'verify']),
+      value: z.nullable(z.string()),
+      reason: z.string(),
+      source: z.exactOptional(z.enum(['request', 'project-file'])),
+      ci: z.exactOptional(z.object({ checks: texts, others: texts })),
+    }),
+  ),
 );
 
 const schema = z.object({
