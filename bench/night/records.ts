@@ -18,7 +18,7 @@ interface TestRun extends Started {
   readonly isNarrow: boolean;
 }
 
-export interface VerifyRun extends Started {
+interface VerifyRun extends Started {
   readonly kind: (typeof VERIFY_KINDS)[number];
   /** The number of items whose source is changed. */
   readonly items: number;

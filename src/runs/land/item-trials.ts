@@ -11,7 +11,7 @@ import { copyCommits, isolateSteps, readChain } from '#work/worktree/result/comm
 import type { NamedCommit } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import type { HeldResult } from './held-result.ts';
-import { nameGroups, type Trial, type TrialPort } from './needed-groups.ts';
+import { type GroupTrial, nameGroups, type TrialPort } from './needed-groups.ts';
 import { runSideBySide } from './side-by-side.ts';
 import { hasCommit, type WorkGroup } from './work-groups.ts';
 
@@ -39,7 +39,7 @@ export async function openTrials(
   const copied = pulls.flatMap(({ commits }) => commits);
   const start = await mergeBase(place, [target.commit, chain.at(-1)?.id ?? target.commit]);
   const lines = new Map<string, readonly string[]>();
-  const attempt = async (group: WorkGroup, from: string, beside?: AbortSignal): Promise<Trial> => {
+  const attempt = async (group: WorkGroup, from: string, beside?: AbortSignal): Promise<GroupTrial> => {
     const pull = group.pulls.length === 1 ? group.pulls[0] : undefined;
     const onto = pull ? await fetchPullBranch(place, { ...plan, ...pull }, signal) : { ...target, commit: from };
     if (onto === undefined) return { failure: `${plan.remote} has no branch ${pull?.branch}` };

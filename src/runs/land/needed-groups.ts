@@ -6,7 +6,7 @@ import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
 import type { WorkGroup } from './work-groups.ts';
 
 /** The verified copies of a group's commits that its pull request lacks, or why there are none. */
-export type Trial = { readonly copies: readonly Rewrite[] } | { readonly failure: string };
+export type GroupTrial = { readonly copies: readonly Rewrite[] } | { readonly failure: string };
 
 export interface TrialPort {
   /** The commits on which a new branch may start, the best first. */
@@ -14,14 +14,17 @@ export interface TrialPort {
   /** `commits`, and those whose lines they build on. */
   withChangedLines(commits: readonly string[]): Promise<readonly string[]>;
   /** Copies and verifies a group: on the branch of its only pull request, or else on `start`. */
-  attempt(group: WorkGroup, start: string): Promise<Trial>;
+  attempt(group: WorkGroup, start: string): Promise<GroupTrial>;
   /** Tries several groups at a time on the first start, as far as that is safe. A failure there is not final. */
-  attemptTogether(groups: readonly WorkGroup[], onTrial: (at: number, trial: Trial) => Promise<void>): Promise<void>;
+  attemptTogether(
+    groups: readonly WorkGroup[],
+    onTrial: (at: number, trial: GroupTrial) => Promise<void>,
+  ): Promise<void>;
 }
 
 /** A group with the outcome of its last trial. `reasons` say why it consists of several. */
 interface TriedGroup extends WorkGroup {
-  readonly trial?: Trial;
+  readonly trial?: GroupTrial;
   readonly start?: string;
   readonly reasons?: readonly string[];
   /** Pull requests that were opened before the group was known to need their work, which moves to its own. */
@@ -61,7 +64,7 @@ interface GroupSet {
 class Search {
   groups: readonly TriedGroup[];
   readonly #port: TrialPort;
-  readonly #trials = new Map<string, Trial>();
+  readonly #trials = new Map<string, GroupTrial>();
   /** The pull requests that this search has opened, oldest first. */
   readonly #opened: ItemPull[] = [];
 
@@ -74,7 +77,7 @@ class Search {
     const [start = ''] = this.#port.starts;
     const sets = await this.#listNewSets();
     const left = new Map(sets.entries());
-    const onTrial = async (at: number, trial: Trial): Promise<void> => {
+    const onTrial = async (at: number, trial: GroupTrial): Promise<void> => {
       const set = left.get(at);
       if (set === undefined || 'failure' in trial) return;
       left.delete(at);
@@ -160,7 +163,7 @@ class Search {
     return added.length === 0 ? members : this.#close([...members, ...added]);
   }
 
-  async #attempt(members: readonly TriedGroup[], start: string): Promise<Trial> {
+  async #attempt(members: readonly TriedGroup[], start: string): Promise<GroupTrial> {
     const barred = members.find(({ obstacle }) => obstacle !== undefined);
     if (barred === members[0]) return { failure: `it ${barred?.obstacle}` };
     if (barred !== undefined) return { failure: `it needs ${nameGroups([barred])}, which ${barred.obstacle}` };

@@ -29,7 +29,7 @@ export interface BlamePort<C> {
   mentions(commits: readonly C[], names: readonly string[]): Promise<boolean>;
 }
 
-export type FailedJudgement = Exclude<Judgement, { readonly kind: 'no-tests' | 'passed' }>;
+type FailedJudgement = Exclude<Judgement, { readonly kind: 'no-tests' | 'passed' }>;
 
 /** Earlier tests that fail. */
 export interface Blame<C> {
