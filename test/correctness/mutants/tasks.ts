@@ -221,8 +221,8 @@ export const TASK_MUTANTS: readonly Mutant[] = [
     id: 'run-abandons-ready-task',
     bug: 'a run stops although a task that was just added could start',
     file: 'consensus/tasks/run/run-lifecycle.ts',
-    find: 'if (mayStart || tasks.some(',
-    replace: 'if (tasks.some(',
+    find: 'if (mayStart || hasActiveTask(',
+    replace: 'if (hasActiveTask(',
     killedBy: 'unit/consensus/tasks/run/run-lifecycle.test.ts',
   },
   {
