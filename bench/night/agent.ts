@@ -48,7 +48,9 @@ function code(own: NightTask | undefined): string {
       `test/f${number}-sign.test.js`,
       `${imports}\n\ntest('f${number} drops the sign', () => {\n  assert.equal(f(-1), 1);\n});\n`,
     );
-    if (own?.editsTests) writeFileSync(existing, text.replace('f(1), 1', 'f(2), 2'));
+    if (own?.testEdit === 'rewrites') writeFileSync(existing, text.replace('f(1), 1', 'f(2), 2'));
+    if (own?.testEdit === 'adds')
+      appendFileSync(existing, `\ntest('f${number} keeps 2', () => {\n  assert.equal(f(2), 2);\n});\n`);
   }
   return 'DONE\nCOMMIT: Drop the sign';
 }

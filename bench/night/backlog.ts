@@ -21,6 +21,8 @@ const REAL_SECONDS = {
 
 /** The time of each task relative to the slowest, repeated as needed. Tasks that ended together would always share a batch. */
 const EFFORTS = [0.85, 1, 0.7, 0.9, 0.75, 0.95, 0.8] as const;
+/** A reviewer reads a rewritten assertion, and an added one is left to the run of the earlier tests. */
+const TEST_EDITS = [undefined, 'rewrites', undefined, 'adds'] as const;
 
 export type Role = Exclude<keyof typeof REAL_SECONDS, 'setup' | 'verify'>;
 
@@ -30,8 +32,8 @@ export interface NightTask {
   readonly items: readonly number[];
   /** The factor for the time of its coder and its second pass. */
   readonly effort: number;
-  /** Whether it rewrites an assertion in the existing test of each item. The earlier assertion still holds. */
-  readonly editsTests: boolean;
+  /** How it edits the existing test of each item, if at all. The earlier assertion still holds. */
+  readonly testEdit: 'adds' | 'rewrites' | undefined;
 }
 
 export interface Backlog {
@@ -46,7 +48,7 @@ export function createBacklog({ scale, size }: Readonly<Record<'scale' | 'size',
   const tasks = Array.from({ length: count }, (_, at) => {
     const items = numbers.filter((number) => Math.floor(((number - 1) * count) / size) === at);
     const effort = ((EFFORTS[at % EFFORTS.length] ?? 1) * items.length) / TASK_ITEMS;
-    return { id: `t${at + 1}`, items, effort, editsTests: at % 2 === 1 };
+    return { id: `t${at + 1}`, items, effort, testEdit: TEST_EDITS[at % TEST_EDITS.length] };
   });
   const scaled = Object.entries(REAL_SECONDS).map(([name, seconds]) => [name, seconds * scale]);
   return { tasks, seconds: Object.fromEntries(scaled) };

@@ -53,11 +53,11 @@ export function readRecords(project: Project, backlog: Backlog): NightRecords {
 
 /** Tells the purpose of a run from its files, so that every build is judged alike. */
 function classify(files: TestRun['files'], { tasks }: Backlog): Pick<VerifyRun, 'items' | 'kind'> {
-  const items = tasks.flatMap(({ editsTests, items: numbers }) =>
+  const items = tasks.flatMap(({ testEdit, items: numbers }) =>
     numbers.map((number) => {
       const changedTests = [
         `test/f${number}-sign.test.js` in files,
-        ...(editsTests ? [files[`test/f${number}.test.js`]?.includes('f(2), 2') === true] : []),
+        ...(testEdit ? [files[`test/f${number}.test.js`]?.includes('f(2), 2') === true] : []),
       ];
       return { hasSource: files[`src/f${number}.js`]?.includes('Math.abs') === true, changedTests };
     }),
