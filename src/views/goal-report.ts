@@ -13,6 +13,9 @@ import { isCheckedEarlier } from './run-result.ts';
 
 const MAX_TITLE_CHARS = 200;
 
+/** What a user must know before accepting or landing the result of a goal with `hasDueTests`. */
+export const DUE_TESTS = 'the earlier versions of changed tests have not passed';
+
 /** The goal's title on one short line, or else the start of its text. Undefined if it has neither. */
 export function goalTitle(goal: GoalJson | undefined): string | undefined {
   return shortened(oneLine(goal?.title ?? goal?.text ?? ''), MAX_TITLE_CHARS) || undefined;
@@ -26,10 +29,16 @@ export function isCompletedUnmet({ result, state }: Pick<TaskJson, 'result' | 's
 /** The verdict on a goal with the faults reproduced in `tasks`, such as `goal met: 3 of 3 criteria, but with 1 defect`. Undefined for a run without criteria. */
 export function goalHeadline(goal: GoalJson | undefined, tasks: readonly ReportedTask[] = []): string | undefined {
   if (goal === undefined || goal.criteria.length === 0) return undefined;
-  if (goal.items !== undefined) return backlogHeadline({ ...goal, items: goal.items }, reproducedFaults(goal, tasks));
+  const faults = reproducedFaults(goal, tasks);
+  const { hasDueTests, items } = goal;
+  const headline = items === undefined ? criteriaHeadline(goal, faults) : backlogHeadline({ ...goal, items }, faults);
+  return hasDueTests ? `${headline}; ${DUE_TESTS}` : headline;
+}
+
+/** The verdict on a goal without items. */
+function criteriaHeadline(goal: GoalJson, faults: string): string {
   const { acceptedBy, check, criteria, isInRepair, isOutdated, status } = goal;
   const met = `${criteria.filter((one) => one.status === 'met').length} of ${criteria.length} criteria`;
-  const faults = reproducedFaults(goal, tasks);
   if (isOutdated && status !== 'off') {
     return `goal not checked since a later change${check === null ? '' : `: an earlier result met ${met}`}`;
   }

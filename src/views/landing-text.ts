@@ -4,6 +4,7 @@ import { shellWord } from '#base/values/shell-word.ts';
 import { isPassing } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { namesText } from './evidence-text.ts';
+import { DUE_TESTS } from './goal-report.ts';
 import type {
   BaseRefusal,
   LandingFacts,
@@ -74,11 +75,14 @@ export function landingError(outcome: Failed): string {
 
 /** Says why the result was not shown to meet the goal of its run. */
 export function goalDoubt(goal: RunJson['goal']): string {
+  return goal?.hasDueTests ? `${verdictDoubt(goal)}, and ${DUE_TESTS}` : verdictDoubt(goal);
+}
+
+function verdictDoubt(goal: RunJson['goal']): string {
   const unmet = (goal?.items ?? []).filter(
     ({ commits, delivery, state }) => delivery === 'to-take-out' || (state === 'unmet' && commits && !delivery),
   );
   if (unmet.length > 0) return `the result has work on the unmet ${namesText(unmet.map(({ id }) => id))}`;
-  if (goal?.hasDueTests) return 'the tester was turned off before the earlier versions of changed tests had passed';
   if (goal?.check == null) return 'the goal was not checked';
   if (!goal.criteria.every(isPassing)) return 'the goal was not met in its latest check';
   return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;

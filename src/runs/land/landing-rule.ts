@@ -71,8 +71,9 @@ export function proposalRefusal(by: LandingActor, fence: number, run: RunJson): 
 }
 
 /**
- * The refusal to propose a result with known damage, unless a user asks for that. A pull request opens despite any other unmet
- * criterion. With `prPerItem`, an item with damage gets none, so only damage outside items holds back the others.
+ * The refusal to propose a result with known damage, or whose earlier tests are due, unless a user asks for that. A pull request
+ * opens despite any other unmet criterion. With `prPerItem`, an item with damage gets none, so only damage outside items holds
+ * back the others.
  */
 export function damageRefusal(
   by: LandingActor,
@@ -80,6 +81,7 @@ export function damageRefusal(
   { prPerItem }: { readonly prPerItem?: true | undefined },
 ): Refusal | undefined {
   if (by === 'user' || goal === undefined || goal.status === 'accepted') return undefined;
+  if (goal.hasDueTests) return { kind: 'goal-open', goal };
   const isInResult = (id: string): boolean => goal.items?.find((item) => item.id === id)?.delivery !== 'skipped';
   const damaged = goal.criteria.filter(({ damage, id }) => damage !== undefined && isInResult(id));
   return damaged.some(({ id }) => !prPerItem || id === NO_DAMAGE.id) ? { kind: 'goal-open', goal } : undefined;

@@ -182,7 +182,7 @@ export interface GoalJson {
   readonly acceptedBy: string | null;
   /** Present if a backlog has merged work since its last landing, and all of that was taken out or reverted. */
   readonly isUndone?: true;
-  /** Present if the tester was turned off while merged work had left its earlier tests to the check. Only a user lands that. */
+  /** Present if merged work has left its earlier tests to a check, and none has run them on the result. Only a user delivers that. */
   readonly hasDueTests?: true;
   /** Present while the run repairs the defects of a result that has met its criteria. */
   readonly isInRepair?: true;

@@ -27,10 +27,10 @@ export function goalStanding(goal: GoalJson | undefined): GoalStanding {
 function verdictOn(goal: GoalJson): Verdict {
   const { check, criteria, status } = goal;
   if (status !== 'accepted' && hasUnfinishedWork(goal)) return { is: 'unmet', mayLand: false };
-  if (goal.hasDueTests) return { is: 'unchecked', mayLand: false };
-  if (status === 'off' || status === 'accepted') return { is: status, mayLand: true };
   if (status === 'unchecked' || (status === 'unmet' && !criteria.every(isPassing)))
     return { is: status, mayLand: false };
+  if (status !== 'accepted' && goal.hasDueTests) return { is: 'unchecked', mayLand: false };
+  if (status === 'off' || status === 'accepted') return { is: status, mayLand: true };
   return { is: status === 'met' ? 'met' : 'partly-met', mayLand: true, checkedCommit: check?.commit };
 }
 

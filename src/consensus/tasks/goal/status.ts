@@ -26,7 +26,7 @@ import type { ItemJson } from './item.ts';
 import { isCheck, latestCheck, representativeOf } from './round.ts';
 import { hasWorkToLand, listExemptCriteria } from './scope.ts';
 import { isExcerpt } from './specification.ts';
-import { latestReportedRound, unbuiltParts, verdictOf } from './verdict.ts';
+import { latestReportedRound, reportOf, unbuiltParts, verdictOf } from './verdict.ts';
 
 /** Each criterion with its verdict in `check`, then the unbuilt parts and `NO_DAMAGE`. A criterion that was edited since has none. */
 export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
@@ -61,6 +61,8 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   const isOff = !hasTester(goal);
   const acceptedBy = isOff ? undefined : whoAccepted(tasks);
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
+  // The first tester runs the earlier tests, and the verdicts of its report have their failures.
+  const areTestsJudged = !isOff && round !== undefined && reportOf(round[0])?.commit === (landedCommit ?? head);
   return {
     text: goal.text ?? null,
     title: goal.title ?? null,
@@ -71,7 +73,7 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check, tasks) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: acceptedBy ?? null,
-    ...(isOff && listDueTasks(tasks.map(toJson), items).length > 0 && { hasDueTests: true }),
+    ...(!areTestsJudged && listDueTasks(tasks.map(toJson), items).length > 0 && { hasDueTests: true }),
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
   };
 }

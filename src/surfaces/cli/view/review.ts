@@ -13,6 +13,7 @@ import { isDenialNotice, isStop } from '#definitions/agents/final-message.ts';
 import { causeLines, isInCause } from '#views/cause-text.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { choiceNotes, inSuggestedOrder } from '#views/failed-verification.ts';
+import { DUE_TESTS } from '#views/goal-report.ts';
 import { taskSections } from '#views/report.ts';
 import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
 import type { ShownWork } from '#work/worktree/diff/task-work.ts';
@@ -72,6 +73,7 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
       task.reason === '' ? [task.state] : causeLines(task),
     ),
     ...prose('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
+    ...prose('warning', task.role === 'tester' && task.runGoal?.hasDueTests ? [DUE_TESTS] : []),
     ...section('denied commands', deniedLines(task, columns - INDENT)),
     ...section('evidence', labelledLines(evidenceOf(task), columns - INDENT)),
     ...detailedSections(taskSections(task, task.runTasks), columns),

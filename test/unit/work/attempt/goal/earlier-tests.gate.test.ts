@@ -1,10 +1,14 @@
-import { existsSync } from 'node:fs';
+import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { goalStanding } from '#consensus/tasks/goal/standing.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
-import { read, write } from '../../../../support/worktree/repository.ts';
+import { headerLines } from '#surfaces/cli/view/review.ts';
+import { goalHeadline } from '#views/goal-report.ts';
+import { GH_SCRIPT } from '../../../../support/github.ts';
+import { addRemote } from '../../../../support/worktree/queue.ts';
+import { read, type TestRepository, write } from '../../../../support/worktree/repository.ts';
 import { mergedRun } from '../../../runs/land/merged-run.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -18,13 +22,26 @@ done < all.golden; echo 1..$n; exit $code`;
 
 const FILES = { one: 'old', two: 'old', 'all.golden': 'one old\n\n\ntwo old\n' };
 
+/** Gives a repository a remote and a fake `gh`, and returns the settings of `--pr`. */
+function withForge(repository: TestRepository) {
+  addRemote(repository);
+  write(repository.folder, { 'bin/gh': GH_SCRIPT });
+  chmodSync(join(repository.folder, 'bin/gh'), 0o755);
+  vi.stubEnv('PATH', `${repository.folder}/bin:${process.env.PATH}`);
+  return { pullRequest: { remote: 'origin', base: 'main' } };
+}
+
 /** A backlog with the items `a` and `b`, each with a task of its own. */
-async function openRun({ files = {}, first = '', hasItems = true, worktree = {} } = {}) {
+async function openRun({ files = {}, first = '', hasItems = true, isProposed = false, worktree = {} } = {}) {
   const criteria = ['a', 'b'].map((id) => ({ id, text: id, coveredBy: [id], ...(hasItems && { item: {} }) }));
   const goal = { criteria, assumptions: [], tester: {} };
   const run = await mergedRun({
     ...{ executors: ['exec: agent'], tasks: {}, goal, worktree, verify: first + VERIFY },
-    before: (repository) => void repository.commit({ ...FILES, ...files }),
+    ...(isProposed && { into: null }),
+    before(repository) {
+      repository.commit({ ...FILES, ...files });
+      return isProposed ? withForge(repository) : undefined;
+    },
   });
   const specOf = (id: string, more: Partial<WorktreeSpec> = {}): Pick<TaskSpec, 'id'> & Partial<TaskSpec> => {
     return { id, prompt: id, sandbox: 'off', worktree: { ...run.worktree(), ...more } };
@@ -44,7 +61,9 @@ async function openRun({ files = {}, first = '', hasItems = true, worktree = {} 
   };
   const outcomes = async () =>
     (await run.store.tasks()).flatMap(({ evidence }) => evidence?.earlierTests?.outcome ?? []).join(' ');
-  return { check, goal, outcomes, run, runs: () => read(run.repository.folder, 'runs').length, work };
+  /** A check whose tester gives no valid answer. */
+  const failCheck = () => run.work({ ...specOf('check'), role: { name: 'tester' } }, () => 'No idea.');
+  return { check, failCheck, goal, outcomes, run, runs: () => read(run.repository.folder, 'runs').length, work };
 }
 
 const unmetIn = (goal: { criteria: readonly { id: string; status: string }[] }): string =>
@@ -66,6 +85,50 @@ test('the earlier tests of all tasks run once, in the check, and only a user lan
   expect(await mayLandWithoutTester()).toBe(false);
   expect([(await check()).status, runs(), await outcomes()]).toEqual(['met', 4, 'passed passed']);
   expect(await mayLandWithoutTester()).toBe(true);
+});
+
+const DUE = 'the earlier versions of changed tests have not passed';
+
+type Opened = Awaited<ReturnType<typeof openRun>>;
+
+async function dropCheck({ failCheck, run }: Opened): Promise<void> {
+  await failCheck();
+  await run.swarm.execute({ kind: 'cancel', taskId: 'r1/check', reason: '' });
+}
+
+test.each([
+  { why: 'the tester has failed', stop: ({ failCheck }: Opened) => failCheck() },
+  { why: 'the check was dropped', stop: dropCheck },
+  { why: 'no tester has started, as without a budget', stop: async () => undefined },
+])('no pull request opens unasked while the tests are due, because $why', async ({ stop }) => {
+  const opened = await openRun({ isProposed: true });
+  const { run, work } = opened;
+  await work('a', { one: 'new' }, 'one');
+  await stop(opened);
+  expect((await run.host()).lines.join('\n')).toContain(DUE);
+  expect(run.git('ls-remote', 'origin', 'refs/heads/raft/*')).toBe('');
+});
+
+test('after a dropped check, the user is told of the due tests before and after `land`', async () => {
+  const opened = await openRun();
+  const { run, work } = opened;
+  await work('a', { one: 'new' }, 'one');
+  await dropCheck(opened);
+  expect((await run.host()).lines.join('\n')).toMatch(new RegExp(`${DUE}.*to land it as it is`, 's'));
+  expect(run.history()).not.toContain('a');
+  expect((await run.land()).lines.join('\n')).toMatch(new RegExp(`warning: .*${DUE}`));
+  expect(run.history()).toContain('a');
+});
+
+test('the review of a failed check shows the due tests, and its approval lets the pull request open', async () => {
+  const { failCheck, run, work } = await openRun({ isProposed: true });
+  await work('a', { one: 'new' }, 'one');
+  await failCheck();
+  const [{ goal }, task] = [await run.store.run(), await run.client.query({ kind: 'task', id: 'check' })];
+  expect(headerLines({ ...task, runGoal: goal }, 0).join('\n')).toContain(DUE);
+  expect(goalHeadline(goal)).toContain(DUE);
+  await run.swarm.execute({ kind: 'approve', taskId: 'r1/check', by: 'ann' });
+  expect((await run.host()).lines.at(-1)).toMatch(/^opened pull request/);
 });
 
 test.each([
