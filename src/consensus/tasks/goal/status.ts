@@ -23,7 +23,7 @@ import {
   type RunGoal,
 } from './goal.ts';
 import type { ItemJson } from './item.ts';
-import { isCheck, latestCheck, representativeOf } from './round.ts';
+import { type CheckRound, isCheck, latestCheck, representativeOf } from './round.ts';
 import { hasWorkToLand, listExemptCriteria } from './scope.ts';
 import { isExcerpt } from './specification.ts';
 import { latestReportedRound, reportOf, unbuiltParts, verdictOf } from './verdict.ts';
@@ -61,8 +61,6 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
   const isOff = !hasTester(goal);
   const acceptedBy = isOff ? undefined : whoAccepted(tasks);
   const status = isOff ? 'off' : acceptedBy === undefined ? found : 'accepted';
-  // The first tester runs the earlier tests, and the verdicts of its report have their failures.
-  const areTestsJudged = !isOff && round !== undefined && reportOf(round[0])?.commit === (landedCommit ?? head);
   return {
     text: goal.text ?? null,
     title: goal.title ?? null,
@@ -73,9 +71,18 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check, tasks) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: acceptedBy ?? null,
-    ...(!areTestsJudged && listDueTasks(tasks.map(toJson), items).length > 0 && { hasDueTests: true }),
+    ...markDueTests(tasks, { commit: landedCommit ?? head, items, round: isOff ? undefined : round }),
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
   };
+}
+
+/** No tests are due once the first tester of `round` has reported on `commit`, because its verdicts have their failures. */
+function markDueTests(
+  tasks: readonly TaskRecord[],
+  { commit, items, round }: { commit: string | undefined; items: GoalJson['items']; round: CheckRound | undefined },
+): Pick<GoalJson, 'hasDueTests'> {
+  const isJudged = round !== undefined && reportOf(round[0])?.commit === commit;
+  return isJudged || listDueTasks(tasks.map(toJson), items).length === 0 ? {} : { hasDueTests: true };
 }
 
 interface Backlog extends Pick<GoalJson, 'criteria' | 'isUndone' | 'items'> {

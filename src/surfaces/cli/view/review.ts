@@ -62,7 +62,7 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
   const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
   const name = title === bareId(id) ? plain(id) : `${plain(id)}: ${plain(title)}`;
   const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
-  const criteria = task.role === 'tester' && task.result?.check === undefined ? task.runGoal?.criteria : undefined;
+  const goal = task.role === 'tester' ? task.runGoal : undefined;
   return [
     '',
     `${paint('bold', name)}${more}`,
@@ -72,8 +72,8 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
       code === null ? 'needs review' : `needs review: ${plain(code)}`,
       task.reason === '' ? [task.state] : causeLines(task),
     ),
-    ...prose('criteria', criteria?.map((one) => plain(`${one.id}: ${one.text}`)) ?? []),
-    ...prose('warning', task.role === 'tester' && task.runGoal?.hasDueTests ? [DUE_TESTS] : []),
+    ...prose('criteria', unjudgedLines(task, goal)),
+    ...prose('warning', goal?.hasDueTests ? [DUE_TESTS] : []),
     ...section('denied commands', deniedLines(task, columns - INDENT)),
     ...section('evidence', labelledLines(evidenceOf(task), columns - INDENT)),
     ...detailedSections(taskSections(task, task.runTasks), columns),
@@ -81,6 +81,11 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
     ...prose('last note', lastNoteLines(task)),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
   ];
+}
+
+/** The criteria of a tester that has given no verdicts. */
+function unjudgedLines({ result }: TaskDetail, goal: GoalJson | undefined): readonly string[] {
+  return result?.check === undefined ? (goal?.criteria ?? []).map((one) => plain(`${one.id}: ${one.text}`)) : [];
 }
 
 /**
