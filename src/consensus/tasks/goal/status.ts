@@ -71,17 +71,18 @@ export function toGoalJson(goal: RunGoal, tasks: readonly TaskRecord[], head: st
     check: round && check ? { task: bareId(representativeOf(round).id), ...describeCheck(check, tasks) } : null,
     rounds: roundsIn(tasks),
     acceptedBy: acceptedBy ?? null,
-    ...markDueTests(tasks, { commit: landedCommit ?? head, items, round: isOff ? undefined : round }),
+    ...markDueTests(goal, tasks, { commit: landedCommit ?? head, items, round }),
     ...(goal.specification === undefined && isExcerpt(goal.text) && { lacksSpecification: true }),
   };
 }
 
 /** No tests are due once the first tester of `round` has reported on `commit`, because its verdicts have their failures. */
 function markDueTests(
+  goal: RunGoal,
   tasks: readonly TaskRecord[],
   { commit, items, round }: { commit: string | undefined; items: GoalJson['items']; round: CheckRound | undefined },
 ): Pick<GoalJson, 'hasDueTests'> {
-  const isJudged = round !== undefined && reportOf(round[0])?.commit === commit;
+  const isJudged = hasTester(goal) && round !== undefined && reportOf(round[0])?.commit === commit;
   return isJudged || listDueTasks(tasks.map(toJson), items).length === 0 ? {} : { hasDueTests: true };
 }
 
