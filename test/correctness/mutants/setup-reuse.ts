@@ -40,6 +40,15 @@ export const SETUP_REUSE_MUTANTS: readonly Mutant[] = [
     test: 'text and links get the path of their checkout',
   },
   {
+    id: 'installer-copies-its-slot',
+    bug: 'a task gets the port that an install script has written for another checkout',
+    file: 'work/worktree/setup/reuse.ts',
+    find: 'const effect = step.lacksInputs ?',
+    replace: 'const effect = isScript(step) ?',
+    killedBy: STORE,
+    test: 'writes the port of its checkout',
+  },
+  {
     id: 'spare-keeps-its-process',
     bug: "a directory in which a process still works becomes the next task's worktree",
     file: 'work/worktree/spares/create.ts',

@@ -38,10 +38,11 @@ interface Request {
   readonly step: ReusableStep;
   /** False if the command must run here. Its output may still serve other checkouts. */
   readonly mayRestore: boolean;
-  /** What the output may depend on besides the inputs, and its value in this checkout. */
+  /** The value of each bound in this checkout. */
   readonly bounds: Readonly<Record<Bound, string>>;
 }
 
+/** What output may depend on besides its inputs: the commit, the directory of the run, or the path of its checkout. */
 type Bound = 'commit-bound' | 'run-bound' | 'path-bound';
 
 /** The place in the store for the output of one checkout. */
@@ -83,7 +84,7 @@ export async function reuseOrRun<T extends { readonly kind: string }>(
     if (watch === undefined) location.unlock?.();
     const result = await timed(step.lacksInputs ? step.timeline : undefined, 'unknown-inputs', () => run(watch?.reads));
     if (result.kind === 'passed' && watch !== undefined) await store(request, location, watch).catch(reportFailure);
-    // Otherwise those that wait would fail one after another. After a kill or a stop, the next of them takes over.
+    // Without an entry, those that wait would take the lock in turn, and fail one after another. That is wanted only after a stop.
     if (watch !== undefined && !step.signal.aborted && (await readEntry(worktree, location.key)) === undefined)
       await writeEntry(worktree, location.key, { kind: 'failed' }).catch(ifStoreFails);
     return result;
@@ -95,7 +96,7 @@ export async function reuseOrRun<T extends { readonly kind: string }>(
 /** Undefined if the store has nothing to do with this run of the command. */
 async function prepare(worktree: Worktree, step: ReusableStep): Promise<Request | undefined> {
   const { confinement, directory = '', environment, isFresh, key, signal } = step;
-  const effect = key !== undefined && isScript(step) ? findOutsideEffect(worktree, step, []) : undefined;
+  const effect = key !== undefined && step.lacksInputs ? findOutsideEffect(worktree, step, []) : undefined;
   if (effect !== undefined) step.onNotReusable?.(effect);
   if (key === undefined || effect !== undefined) return undefined;
   // The Python layer is created now, because output may link to it, and it must not count as an effect of the command.
@@ -132,6 +133,7 @@ async function locate(request: Request, location: Location): Promise<Location> {
   return { ...location, entry };
 }
 
+/** The location whose key also has this checkout's value of `bound`. */
 function narrowed(request: Request, { bounds, key }: Location, bound: Bound): Location {
   return { key: sha256Of(`${key} ${request.bounds[bound]}`), bounds: [...bounds, bound] };
 }
@@ -171,7 +173,7 @@ async function store(request: Request, location: Location, { observe, reads }: W
   };
   const output = await observe();
   if ('reason' in output) return decline(output.reason);
-  const effect = isScript(step) ? findOutsideEffect(worktree, step, reads?.otherFiles()) : undefined;
+  const effect = step.lacksInputs ? findOutsideEffect(worktree, step, reads?.otherFiles()) : undefined;
   return effect === undefined ? saveNarrowly(request, location, { output, reads }) : decline(effect);
 }
 

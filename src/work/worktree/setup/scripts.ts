@@ -1,6 +1,6 @@
 /**
- * Recognizes a `setup` script whose effects reach beyond its checkout, such as a database or a container. A copy of its
- * files would lack them. The user vouches for a command with `setupInputs`, and an installer has no such effects.
+ * Recognizes a `setup` that a copy of its files cannot replace, because it creates something like a database or a container,
+ * or uses a variable that differs between checkouts. The user vouches for a command with `setupInputs`.
  */
 import { resolve } from 'node:path';
 import type { Worktree } from '../../git/place.ts';
@@ -21,8 +21,8 @@ export function isScript(step: SetupStep): boolean {
 }
 
 /**
- * Why a script must run in every checkout; undefined if nothing says so. It searches the command, the names of its
- * variables, the files that it names, and `read`, the tracked files that a run of it has read, if that is known.
+ * Why a `setup` with unknown inputs must run in every checkout; undefined if nothing says so. It searches the command, the
+ * names of its variables, the files that it names, and `read`, the tracked files that a run of it has read, if that is known.
  */
 export function findOutsideEffect(
   { path }: Worktree,
@@ -33,9 +33,12 @@ export function findOutsideEffect(
   const { command, directory = '', environment } = step;
   const named = (command.match(/[^\s;&|()<>"']+/g) ?? []).map((word) => resolve(path, directory, word));
   const files = [...named, ...read.map((file) => resolve(path, file))].filter((file) => !LOCK_FILE.test(file));
+  // An installer reads manifests, which name services in scripts that it does not run.
+  const mayStartServices = isScript(step);
   const find = (text = ''): string | undefined => {
-    const word = (VARYING.exec(text) ?? SERVICE.exec(text))?.[0];
-    return word === undefined ? (startsUnmarkedServer(text) ? 'it starts a server' : undefined) : `it uses ${word}`;
+    const word = VARYING.exec(text) ?? (mayStartServices ? SERVICE.exec(text) : null);
+    if (word !== null) return `it uses ${word[0]}`;
+    return mayStartServices && startsUnmarkedServer(text) ? 'it starts a server' : undefined;
   };
   const variables = Object.keys(environment).filter((name) => !VARYING.test(name));
   let effect = find([command, ...variables].join('\n'));

@@ -1,4 +1,6 @@
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Worktree } from '#work/git/place.ts';
@@ -14,7 +16,7 @@ import { readHuskySetting } from '#work/worktree/setup/husky.ts';
 import { setAsideOutput } from '#work/worktree/setup/store.ts';
 import { guardSharedState } from '#work/worktree/shared-state/guard.ts';
 import { runSetup } from '#work/worktree/steps/step.ts';
-import { bash } from '../../../../support/worktree/isolation.ts';
+import { bash, pathWith } from '../../../../support/worktree/isolation.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { disguisedEdit, runWithSetup } from '../../../../support/worktree/setup-reuse.ts';
 
@@ -137,6 +139,14 @@ test('text and links get the path of their checkout, also in a copy that another
   [second, queue].forEach(expectOwnPath);
 });
 
+test("Python's bytecode does not bind the output to a path, and is dropped for a rewritten module", async () => {
+  const compile = 'mkdir lib/out/__pycache__; printf "%s\\0" "$PWD" >lib/out/__pycache__/finder.cpython-314.pyc';
+  const { openTask, setUp } = await project(`pwd >lib/out/finder.py; ${compile}`);
+  const [first, second] = [await openTask('a'), await openTask('b')];
+  expect([await setUp(first), await setUp(second)]).toEqual(['ran', 'reused']);
+  expect(bash(second.path, 'cat lib/out/finder.py; find . -name "*.pyc"')).toBe(second.path);
+});
+
 test.for(['a task', 'the queue'])(
   "the hooks that husky has installed for %s replace the user's copy",
   async (first) => {
@@ -167,6 +177,31 @@ test('when the running setup is stopped, one of those that wait takes over', asy
   stop.abort();
   await Promise.allSettled([stopped]);
   expect((await waiting).sort()).toEqual(['ran', 'reused']);
+});
+
+const SET_UP_ELSEWHERE = `
+import { openWorktree } from './src/work/worktree/open/worktree.ts';
+import { runSetup } from './src/work/worktree/steps/step.ts';
+const { place, step } = JSON.parse(process.argv[1]);
+const onOutput = (text) => process.stdout.write(text);
+await runSetup(await openWorktree(place, 'elsewhere'), { ...step, onOutput, signal: new AbortController().signal });`;
+
+test.for([
+  { fate: 'passes', outcomes: ['reused', 'reused'] },
+  { fate: 'is killed', outcomes: ['ran', 'reused'] },
+])('tasks wait for the setup of another process, which $fate', async ({ fate, outcomes }) => {
+  const wait = 'echo started; until [ -e ~/go ] || [ ! -e ~/first ]; do sleep 0.02; done';
+  const { openTask, repository, setUp, step } = await project(`if mkdir ~/first; then ${wait}; fi`);
+  const place = { ...repository.place, head: repository.git('rev-parse', 'HEAD') };
+  const args = ['--import', 'tsx', '--input-type=module', '--eval', SET_UP_ELSEWHERE, JSON.stringify({ place, step })];
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const exited = once(child, 'exit');
+  await once(child.stdout, 'data');
+  const waiting = Promise.all([await openTask('a'), await openTask('b')].map((task) => setUp(task)));
+  if (fate === 'is killed') child.kill('SIGKILL');
+  write(repository.folder, { go: '' });
+  expect((await waiting).sort()).toEqual(outcomes);
+  await exited;
 });
 
 test.for([
@@ -212,6 +247,20 @@ describe('a script without inputs', () => {
   );
 });
 
+test.for([
+  { why: 'builds from the sources', script: 'cp package.json built', second: 'reused' },
+  { why: 'writes the port of its checkout', script: 'echo $RAFT_SLOT >port', second: 'ran' },
+])("an installer whose project's script $why is $second for the next task", async ({ script, second }) => {
+  const manifest = JSON.stringify({ scripts: { postinstall: 'sh after.sh', deploy: 'docker push' } });
+  const files = { 'after.sh': script, 'package.json': manifest, 'package-lock.json': '{}' };
+  const { openTask, repository, setUp, step } = await runWithSetup(files, { command: 'npm ci' });
+  write(repository.folder, { 'bin/npm': '#!/bin/sh\ncat package.json; sh after.sh\n' });
+  chmodSync(join(repository.folder, 'bin/npm'), 0o755);
+  const environment = { ...step.environment, ...pathWith(join(repository.folder, 'bin')) };
+  const install = async (id: string) => setUp(await openTask(id), { environment });
+  expect([await install('a'), await install('b')]).toEqual(['ran', second]);
+});
+
 describe('after a trial', () => {
   async function tried(more?: string) {
     const run = await project(more);
@@ -233,6 +282,13 @@ describe('after a trial', () => {
     const task = await openTask('a');
     expect([await setUp(task), statSync(task.path).ino]).toEqual(['reused', ino]);
     expect(bash(task.path, `cat lib/source ${DEP}; ls`)).toBe('v1lib\nlock');
+  });
+
+  test('no copy has the path that the checkout had during the trial', async () => {
+    const { openTask, queue, setUp, setUpQueue } = await tried('pwd >lib/out/app.pth');
+    const task = await openTask('a');
+    expect([await setUp(task), await setUpQueue()]).toEqual(['reused', 'reused']);
+    for (const { path } of [task, queue]) expect(read(path, 'lib/out/app.pth')).toBe(`${path}\n`);
   });
 
   test('a setup that links a dependency beside its checkout runs once more, for the run', async () => {
