@@ -83,7 +83,8 @@ export async function searchChecks(
   return best;
 }
 
-function lacksSetup(verdict: BaseVerdict): boolean {
+/** Whether no `setup` has passed in the trial. */
+export function lacksSetup(verdict: BaseVerdict): boolean {
   return verdict.kind === 'failed' && verdict.failure.phase === 'setup';
 }
 

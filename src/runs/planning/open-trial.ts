@@ -11,7 +11,7 @@ import { describeUncheckedCi } from '../config/detect/ci-checks.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
 import { type BaseTrial, followTrial, startBaseTrial, type TrialListener } from './base-trial.ts';
-import { type BaseVerdict, trialOrderOf } from './check-search.ts';
+import { type BaseVerdict, lacksSetup, trialOrderOf } from './check-search.ts';
 import { withCommands } from './plan-file.ts';
 import { isUnedited, recordUnedited } from './plan-path.ts';
 import { savePlan } from './save.ts';
@@ -38,15 +38,17 @@ export function repeatOpenTrial(run: PlannedRun, listener: TrialListener, contex
 }
 
 /**
- * Returns the run with the final `choices` of its trial, and writes them to its plan file. The file comes before the log,
+ * Returns the run with the commands of the final `verdict`, and writes them to its plan file. The file comes before the log,
  * because a resumed run takes its commands from the file. A command that the user has edited stays.
  */
 export async function settleRun(
   run: PlannedRun,
-  choices: Choices,
+  verdict: BaseVerdict,
   context: RunContext,
 ): Promise<{ readonly change: CommandChange; readonly run: PlannedRun }> {
   const { trial: { detected = [], provisional = [] } = {}, ...settings } = run.settings;
+  // The provisional `setup` has passed on this commit before. If a repetition fails there, it shows nothing about the commands.
+  const choices = lacksSetup(verdict) ? provisional : verdict.choices;
   const [before, after] = [overlay(detected, provisional), overlay(detected, choices)];
   const change = { before: commandsOf(before), after: commandsOf(after) };
   const defaults = replaceCommands(settings.defaults ?? {}, change);
@@ -80,6 +82,7 @@ async function updatePlanFile(
   return input.sha256 === fileSha256 ? sha256Of(saved.text) : undefined;
 }
 
+/** `detected`, with each choice for which `others` has one replaced by that. */
 function overlay(detected: Choices, others: Choices): Choices {
   return detected.map((one) => others.find(({ what }) => what === one.what) ?? one);
 }

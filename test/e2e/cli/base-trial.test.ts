@@ -67,6 +67,18 @@ test.each(['SIGINT', 'SIGKILL'] as const)(
   },
 );
 
+test('a run that is cancelled during its trial ends the tests of the base, and merges nothing', async () => {
+  const { place, project, repository, start, submitted } = slowProject();
+  const night = start();
+  await submitted();
+  const [id = ''] = /plan-\d+-\d+-\w+/.exec((await project.run(['runs', 'show'], place)).stdout) ?? [];
+  const { exitCode, stderr } = await project.run(['runs', 'cancel', id], place);
+  expect(exitCode, stderr).toBe(0);
+  await night.ended;
+  await eventually('no process to be left', () => project.processes().length === 0);
+  expect([repository.git('ls-files', '*.txt'), project.read('runs')]).toEqual(['', 'base\n']);
+});
+
 test('an interrupt during planning ends the process that was to host the detached run', async () => {
   const { project, start } = slowProject();
   project.write('planner.sh', 'exec sleep 600');

@@ -210,7 +210,7 @@ export class RealWorkplace implements Workplace {
     const verdict = await Promise.race([trial?.ended, whenAborted(signal)]);
     if (!verdict) return undefined;
     const { settleRun } = await import('../../planning/open-trial.ts');
-    const { change, run } = await settleRun(this.#run, verdict.choices, context);
+    const { change, run } = await settleRun(this.#run, verdict, context);
     const settings = encodeSettings(context.project, run.key, run.settings);
     await record({ ...change, settings, ...present({ uncheckedCi: run.goal?.uncheckedCi }) });
     this.#run = run;

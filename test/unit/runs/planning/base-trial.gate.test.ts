@@ -5,7 +5,7 @@ import { startBaseTrial } from '#runs/planning/base-trial.ts';
 import { trialOrderOf } from '#runs/planning/check-search.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
-import { withOpenTrial } from '#runs/planning/open-trial.ts';
+import { repeatOpenTrial, settleRun, withOpenTrial } from '#runs/planning/open-trial.ts';
 import { withCommands } from '#runs/planning/plan-file.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
@@ -221,6 +221,25 @@ test('a pass is reused once, and only for its commit and commands', async () => 
   const other = bench.repository.commit({ more: '' });
   const runs = [await runsOf(other), await runsOf(base, { env: { A: '1' } }), await runsOf(base), await runsOf(base)];
   expect(runs).toEqual([1, 1, 0, 1]);
+});
+
+test.each([
+  { why: 'its setup fails this time', isStandIn: false },
+  { why: 'this machine lacks its plan', isStandIn: true },
+])('a run whose trial is repeated keeps its commands if $why', async ({ isStandIn }) => {
+  const { bench, context, plan, runOf, start } = await planned({ ...WITH_CI, peers: 'EUSAGE', 'test.sh': 'sleep 600' });
+  const first = await start();
+  const open = await first.current().finally(first.stop);
+  const started = await runOf(withCommands(plan.text, { before: plan.choices, after: open.choices }));
+  const run = withOpenTrial({ ...started, ...(isStandIn && { tasks: [] }) }, plan.choices, open);
+  write(bench.out, { 'bin/npm': '#!/bin/sh\necho "npm error code ENOTFOUND"; exit 1' });
+  const again = repeatOpenTrial(run, { ...context, onPhase: () => undefined }, context);
+  const { settings } = (await settleRun(run, await again.ended.finally(again.stop), context)).run;
+  expect([settings.trial, settings.defaults.setup, settings.defaults.verify]).toEqual([
+    undefined,
+    'npm ci --legacy-peer-deps',
+    'npm test && npm run lint && npm run types',
+  ]);
 });
 
 /** Starts a run of the tasks `a` and `b` on trial. The tests of its base end after `go`, and each run of them is listed. */
