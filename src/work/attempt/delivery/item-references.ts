@@ -9,8 +9,10 @@ import type { ActiveAttempt } from '../open-attempt.ts';
 
 /** The marks before the text of a heading or a list entry, with a check box and emphasis. */
 const MARKS = String.raw`^(?:(?:#+|[-*+]|\d+[.)]|\[.\]) +)*[*[]*`;
+/** The key of a project in a tracker. The name of a standard, such as `UTF-8`, has the same form. */
+const PROJECT_KEY = String.raw`(?!(?:UTF|SHA|ISO|RFC)-)[A-Z][A-Z\d]+-`;
 /** Matches a line that begins with the name of a ticket, such as `#12` or `APP-12`. */
-const TICKET_KEY = new RegExp(String.raw`${MARKS}(?:[Ii]ssue |[Tt]icket )?((?:#|[A-Z][A-Z\d]+-)\d+)\b`, 'gm');
+const TICKET_KEY = new RegExp(String.raw`${MARKS}(?:[Ii]ssue |[Tt]icket )?((?:#|${PROJECT_KEY})\d+)\b`, 'gm');
 /** Matches one that begins with `Ticket 12`, and a numbered heading. The number of a list entry is only its position. */
 const TICKET_NUMBER = new RegExp(String.raw`(?:${MARKS}(?:issue|ticket) |^#+ +)(\d+)[.:)*]*(?!\S)`, 'gim');
 

@@ -31,8 +31,13 @@ interface CheckedChange {
   readonly start: string;
 }
 
-/** What a message names: the ids of its `own` items, those that are `served` by it and have no commit, and its last lines. */
-interface Naming extends Record<'own' | 'served', readonly string[]> {
+/** What the program adds to the message of a part. */
+interface Naming {
+  /** The ids of its items, whose references go into the subject. */
+  readonly own: readonly string[];
+  /** The ids of the items that have no commit because this one does their work. They are named in `Refs:`. */
+  readonly served: readonly string[];
+  /** The trailers that identify the part and its task. */
   readonly marks: string;
 }
 
@@ -40,7 +45,8 @@ type Checked = string | { readonly rejection: string };
 
 /**
  * Returns a function that completes the messages of parts with the references of their items and the trailers of `whole`, the
- * message of the task, and passes them through the hooks. It searches them and the drafts for secrets, and returns the reason if a part is rejected.
+ * message of the task, and passes them through the hooks. It searches them and the drafts for secrets, and returns the reason
+ * if a part is rejected.
  */
 export async function openPartChecks(
   { confinement, environment, host, spec, task, worktree }: ActiveAttempt,

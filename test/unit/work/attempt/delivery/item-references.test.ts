@@ -18,6 +18,7 @@ test.each([
   { why: 'its list entry has a key', text: '- [ ] **APP-12** Dates', reference: 'APP-12' },
   { why: 'its heading has a number, which GitHub must not link', text: '### 12. Dates', reference: 'ticket 12' },
   { why: 'it is called so', text: 'Ticket 12: Dates', reference: 'ticket 12' },
+  { why: 'a line begins with a standard', text: '## Ticket 12\n- UTF-12 and ISO-12 fail', reference: 'ticket 12' },
   { why: 'its heading has no number', text: '## Dates\nThey fail since #12.\n12. Run it.' },
 ])('a ticket is $reference if $why', ({ reference, text }) => {
   expect(findReference({ id: 'item-12' }, { remotes: [], text })).toBe(reference);
