@@ -17,7 +17,7 @@ import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import {
   commitTree,
   findTestEdits,
-  onlyAddsLines,
+  listRewrittenTests,
   type TestEdits,
   writeEarlierTree,
 } from '../../checks/earlier-tests/earlier-tree.ts';
@@ -90,11 +90,12 @@ export async function checkEarlierTests(
   if (edits === undefined) return undefined;
   const files = bounded(edits.files);
   if (spec.testChanges === 'allow') return { evidence: { outcome: 'waived', files, failing: [] } };
-  const isAddition = await merger.patiently(() => onlyAddsLines(worktree, edits));
+  const rewritten = await merger.patiently(() => listRewrittenTests(worktree, edits));
+  const isAddition = rewritten.length === 0;
   const stored = (await readRecord(worktree.record))?.earlierTests;
   // A finding must not vanish because the work is submitted again.
   if (mayDefer && stored?.finding === undefined) {
-    if (isForReviewer && !isAddition) return merger.patiently(() => describeForReviewer(worktree, edits));
+    if (isForReviewer && !isAddition) return merger.patiently(() => describeForReviewer(worktree, edits, rewritten));
     return { evidence: { outcome: 'deferred', files, failing: [], ...(isAddition && { onlyAdded: true }) } };
   }
   const result = await obtainResult(options, { ...edits, verify }, stored);
@@ -113,13 +114,19 @@ export async function checkEarlierTests(
 async function describeForReviewer(
   { place }: Worktree,
   { baseline, commit, files }: TestEdits,
+  rewritten: readonly string[],
 ): Promise<EarlierTestsCheck> {
   const gains = await countDeclaredTests(place, { start: baseline, commit });
   const removed = [...gains.values()].reduce((sum, gain) => sum + Math.max(0, -gain), 0);
   const fewer = removed === 0 ? '' : `, which removes ${counted(removed, 'test')}`;
+  // An added line can disable a test too, and these files do not run in their earlier form either.
+  const extended = files.filter((path) => !rewritten.includes(path));
+  const added = extended.length === 0 ? '' : `; lines were only added to ${quotedNames(extended, '')}`;
   return {
-    evidence: { outcome: 'reviewed', files: bounded(files), failing: [] },
-    finding: evidenceLine(`existing lines of tests were changed or removed in ${quotedNames(files, '')}${fewer}`),
+    evidence: { outcome: 'reviewed', files: bounded([...rewritten, ...extended]), failing: [] },
+    finding: evidenceLine(
+      `existing lines of tests were changed or removed in ${quotedNames(rewritten, '')}${fewer}${added}`,
+    ),
     ...present({ obsoleteTests: Math.min(removed, MAX_EVIDENCE_ITEMS) || undefined }),
   };
 }

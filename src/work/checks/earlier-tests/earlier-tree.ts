@@ -111,20 +111,26 @@ export async function readTexts(
   return texts;
 }
 
-/** Whether the edited tests still have all of their earlier lines, in the same order. */
-export async function onlyAddsLines(worktree: Worktree, { changes, files, sources }: TestEdits): Promise<boolean> {
+/** The edited test files that no longer have all of their earlier lines, in the same order. */
+export async function listRewrittenTests(
+  worktree: Worktree,
+  { changes, files, sources }: TestEdits,
+): Promise<readonly string[]> {
   const paths = new Set(files);
   const edited = changes.filter(({ from }) => paths.has(from));
-  if (!edited.every((change) => isFile(change.before) && isFile(change.after) && keepsKind(change))) return false;
-  const ids = edited.flatMap(({ after, before }) => [before, after].flatMap((version) => objectOf(version) ?? []));
+  const kept = edited.filter((change) => isFile(change.before) && isFile(change.after) && keepsKind(change));
+  const ids = kept.flatMap(({ after, before }) => [before, after].flatMap((version) => objectOf(version) ?? []));
   const texts = await readTexts(worktree, ids);
-  return edited.every(({ after, before, to }) => {
-    const earlier = (sources.get(to)?.text ?? texts.get(objectOf(before)))?.trimEnd().split('\n');
-    let kept = 0;
-    for (const line of texts.get(objectOf(after))?.split('\n') ?? [])
-      if (line.trimEnd() === earlier?.[kept]?.trimEnd()) kept += 1;
-    return kept === earlier?.length;
-  });
+  const extended = new Set(
+    kept.filter(({ after, before, to }) => {
+      const earlier = (sources.get(to)?.text ?? texts.get(objectOf(before)))?.trimEnd().split('\n');
+      let found = 0;
+      for (const line of texts.get(objectOf(after))?.split('\n') ?? [])
+        if (line.trimEnd() === earlier?.[found]?.trimEnd()) found += 1;
+      return found === earlier?.length;
+    }),
+  );
+  return edited.flatMap((change) => (extended.has(change) ? [] : change.from));
 }
 
 /**

@@ -95,6 +95,14 @@ test.each([
   expect([result, runs()]).toEqual([{ evidence: expect.objectContaining({ outcome }), ...held }, 0]);
 });
 
+test('the hold for a reviewer tells the files with changed lines from those that have only gained some', async () => {
+  const { check } = await openTask({ 'app/a.test.js': TESTS[0], 'app/b.test.js': TESTS[0] });
+  const files = { 'app/a.test.js': TESTS.join(''), 'app/b.test.js': TESTS[1] };
+  expect((await check(files, { isForReviewer: true, mayDefer: true })).finding).toBe(
+    'existing lines of tests were changed or removed in app/b.test.js; lines were only added to app/a.test.js',
+  );
+});
+
 test('a failure that has run is not deferred when the work is submitted again', async () => {
   const { check } = await openTask(GOLDEN);
   expect(await check(CHEAT)).toEqual(await check({}, { isForReviewer: true, mayDefer: true }));
