@@ -28,7 +28,9 @@ export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outco
   const inState = (...states: readonly ItemJson['state'][]) =>
     items.filter((item) => states.includes(item.state) && !waiting.includes(item) && !dismissed.includes(item));
   const done = inState('done');
-  const commits = new Set(done.flatMap((item) => item.commits?.map(({ commit }) => commit) ?? [])).size;
+  const commits = new Set(
+    done.flatMap((item) => [...(item.commits ?? []), ...(item.needs ?? [])].map(({ commit }) => commit)),
+  ).size;
   const count = `${done.length} of ${counted(items.length, 'issue')} ${done.length === 1 || items.length === 1 ? 'is' : 'are'} done`;
   const say = (some: readonly ItemJson[], one: string, several = one): readonly string[] =>
     some.length === 0 ? [] : [`${nameItems(some, markup)} ${some.length === 1 ? one : several}.`];

@@ -135,11 +135,7 @@ function listNotes({ evidence, id, result, secondPass }: ReportedTask, all: read
     ...(isEdited
       ? [
           {
-            ...note(
-              changed[tests.outcome],
-              ['passed', 'reviewed'].includes(tests.outcome) ? 'minor' : 'major',
-              result?.testChanges,
-            ),
+            ...note(changed[tests.outcome], tests.outcome === 'passed' ? 'minor' : 'major', result?.testChanges),
             ...findOwners(tests.failing, own),
           },
         ]

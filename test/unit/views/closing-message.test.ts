@@ -72,6 +72,22 @@ test('the table describes an item by its own commit, not by groundwork that it s
   expect(rows.map(({ change }) => change)).toEqual(['pair', 'own b', 'own c', 'ground']);
 });
 
+test('the count of commits includes groundwork, and tests that a reviewer has let change are no small note', () => {
+  const log = checked([]);
+  const run = log.run('r');
+  const own = (id) => ({ commits: [{ commit: id, task: 'a' }], needs: [{ commit: 'ground', task: 'a' }] });
+  const items = run.goal.items.map((item) => (item.state === 'done' ? { ...item, ...own(item.id) } : item));
+  const evidence = {
+    approvals: [],
+    holds: [],
+    reviews: [],
+    earlierTests: { outcome: 'reviewed', files: ['a.test.js'], failing: [] },
+  };
+  const tasks = log.tasks.map((task, at) => (at === 0 ? { ...task, evidence } : task));
+  const message = JSON.stringify(closingMessageOf({ ...run, goal: { ...run.goal, items } }, tasks));
+  expect(message).toMatch(/2 of \d issues are done, in 3 commits.*a reviewer has accepted that/);
+});
+
 test('without a digest, the sections have the words of the findings, and the minor ones are counted', () => {
   expect(listsOf(checked())).toEqual({
     Security: [
