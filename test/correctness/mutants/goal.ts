@@ -115,4 +115,13 @@ export const GOAL_MUTANTS: readonly Mutant[] = [
     killedBy: 'correctness/simulation/backlog/backlog.gate.test.ts',
     test: 'an item needs a blocked one',
   },
+  {
+    id: 'needed-groundwork-leaves',
+    bug: 'an item that is taken out takes along the groundwork that another still needs',
+    file: 'consensus/tasks/goal/item-needs.ts',
+    find: ' && !isNeeded(commit, remaining)',
+    replace: '',
+    killedBy: 'unit/runs/land/final-history.gate.test.ts',
+    test: 'one that is needed',
+  },
 ];

@@ -163,4 +163,13 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
     replace: '',
     killedBy: SIMULATOR,
   },
+  {
+    id: 'merge-during-trial',
+    bug: 'work is merged before the trial of the base has settled its checks',
+    file: 'consensus/tasks/queue/merge-decision.ts',
+    find: 'tasks.length > 0 && state.runs.get(queue)?.plan.isOnTrial',
+    replace: 'tasks.length < 0',
+    killedBy: 'unit/consensus/tasks/run/settle-checks.test.ts',
+    test: 'nothing is merged until',
+  },
 ];

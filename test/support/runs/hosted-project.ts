@@ -7,7 +7,7 @@ import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { type StartContext, UNATTENDED } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import type { RunReport } from '#runs/host/report.ts';
-import type { RunOptions } from '#runs/host/run-options.ts';
+import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import { type PlannedRun, type PlanOptions, planRun } from '#runs/prepare/plan.ts';
 import { planResume, type ResumeOptions } from '#runs/prepare/resume.ts';
 import { Project } from '#runs/project/project.ts';
@@ -146,7 +146,10 @@ export class HostedProject {
     return planRun({ path }, { ...BOOTSTRAP_DEFAULTS, ...workers, ...options }, this.context);
   }
 
-  async host(run: PlannedRun, options: Partial<RunOptions> = {}): Promise<Execution> {
+  async host(
+    run: PlannedRun,
+    { trial, ...options }: Partial<RunOptions> & Pick<RunHost, 'trial'> = {},
+  ): Promise<Execution> {
     const interrupt = new AbortController();
     const signal = AbortSignal.any([interrupt.signal, this.#ending.signal]);
     const started = new AbortController();
@@ -154,7 +157,7 @@ export class HostedProject {
       if (event.type === 'warning') this.warnings.push(event.text);
       if (event.type === 'started') started.abort(event.runId);
     };
-    const host = { signal, haltSignal: new AbortController().signal, onEvent };
+    const host = { signal, haltSignal: new AbortController().signal, onEvent, trial };
     const execution = executeRun(run, { ...UNATTENDED, ...options }, host, this.#context);
     this.#executions.push(execution);
     await Promise.race([once(started.signal, 'abort'), execution]);

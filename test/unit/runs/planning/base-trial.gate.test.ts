@@ -1,7 +1,7 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { startBaseTrial } from '#runs/planning/base-trial.ts';
+import { followTrial, startBaseTrial } from '#runs/planning/base-trial.ts';
 import { trialOrderOf } from '#runs/planning/check-search.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
@@ -312,4 +312,18 @@ test('a base that fails after the start is reported as by any run, which confirm
   expect(runs().filter((line) => line === 'tests of')).toHaveLength(2);
   finishB();
   expect((await report).tasks).toMatchObject([{ code: 'BASE_FAILING' }, { code: 'BASE_FAILING' }]);
+});
+
+test('a trial that throws stops its run, and a resumed run repeats it', async () => {
+  const { bench, context, plan } = await planned({});
+  vi.stubEnv('PATH', context.environment.PATH);
+  const project = await HostedProject.open(bench.repository);
+  const path = project.writePlan({ workspace: 'worktree', verify: 'npm test', tasks: [{ id: 'a', prompt: 'a' }] });
+  const { promise, reject } = Promise.withResolvers<never>();
+  const trial = followTrial(() => promise, { ...context, onPhase: () => undefined });
+  const run = withOpenTrial(await project.plan(path), plan.choices, { kind: 'open', choices: [] });
+  const { report } = await project.host(run, { trial });
+  reject(new Error('no space left'));
+  await expect(report).rejects.toThrow('no space left');
+  expect((await project.resume()).run.state).toBe('finished');
 });
