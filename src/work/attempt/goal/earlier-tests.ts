@@ -1,10 +1,9 @@
 /** Runs the earlier tests that tasks have left to the goal check, on the whole result. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { present } from '#base/values/present.ts';
 import { listDueTasks } from '#consensus/tasks/goal/due-tests.ts';
 import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { type CheckedTask, checkedTask } from '#consensus/tasks/queue/queue-view.ts';
+import { checkedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { listMergedCommits } from '#consensus/tasks/task/division.ts';
 import type { TaskJson, TaskRecord } from '#consensus/tasks/task/task.ts';
 import { bareId } from '#consensus/tasks/task/task-id.ts';
@@ -22,27 +21,23 @@ import { judgeEarlierTests, type Subject, type Trial } from '../../checks/earlie
 import { SEPARATOR } from '../../checks/test-results/results.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { changesBetween, objectOf } from '../../git/versions.ts';
-import type { MergeWorkspace } from '../../merge-queue/port.ts';
 import { isTestFile } from '../../worktree/files/test-files.ts';
-import { findAddition, WHOLE } from '../../worktree/record/task-commits.ts';
+import { findMainlineCommit } from '../../worktree/record/task-commits.ts';
 import type { EarlierResult, OwnedCommit } from './earlier-verdicts.ts';
+import { runSuite, type SuiteOrder } from './suite-run.ts';
 
-interface EarlierOrder {
+interface EarlierOrder extends Omit<SuiteOrder, 'task'> {
   /** The tester's checkout, in which only git objects are written. */
   readonly checkout: Worktree;
   readonly head: string;
   /** All items and tasks of the run. */
   readonly items: readonly ItemJson[];
   readonly tasks: readonly TaskRecord[];
-  readonly signal: AbortSignal;
-  readonly workspace: MergeWorkspace;
-  onOutput(text: string): void;
 }
 
 /** An order with the task whose commands run. */
-type Trials = EarlierOrder & { readonly task: CheckedTask };
+type Trials = EarlierOrder & SuiteOrder;
 
-/** The subject of these runs in the history of a machine, so that the merge queue does not take them for its own. */
 const SUBJECT = 'earlier tests';
 
 /**
@@ -54,29 +49,30 @@ export async function runDueTests(order: EarlierOrder): Promise<EarlierResult | 
   const due = listDueTasks(order.tasks.map(toJson), order.items);
   const [task] = checkedTask(order.tasks.find(({ id }) => id === due.at(-1)?.id));
   if (task === undefined) return undefined;
-  const commits = await listCommits({ ...order, task }, due);
-  const checked = new Set(commits.flatMap((one) => (one.edits === 'due' ? one.task : [])));
+  const shared = await listCommits({ ...order, task }, due);
+  const checked = new Set(shared.flat().flatMap((one) => (one.edits === 'due' ? one.task : [])));
+  const commits = shared.flatMap((some) => some.find(({ edits }) => edits === 'due') ?? some.at(-1) ?? []);
   return { tasks: [...checked], blames: await blameEarlierTests(commits, openPort({ ...order, task })) };
 }
 
-/** The commits of the run's tasks in the result, oldest first, without those of items that were taken out. */
-async function listCommits(trials: Trials, due: readonly TaskJson[]): Promise<readonly OwnedCommit[]> {
+/**
+ * The commits of the result, oldest first, each with an entry for every task that has work in it. After a fold there may be
+ * several. The commit of an item that was taken out has none.
+ */
+async function listCommits(trials: Trials, due: readonly TaskJson[]): Promise<readonly (readonly OwnedCommit[])[]> {
   const { checkout, head, items } = trials;
   const { base, history } = trials.task.worktree;
   const owned = trials.tasks
     .map(toJson)
     .filter(({ merged }) => merged)
     .flatMap((json) => describeCommits(json, { due, items }));
-  const commits = new Map<string, OwnedCommit>();
+  const commits = new Map<string, OwnedCommit[]>();
   for (const one of owned) {
-    const merge =
-      history === 'merge' &&
-      (await findAddition(checkout.place, { commit: one.id, history, part: WHOLE, taskId: one.task }));
-    const { id } = merge || one;
-    commits.set(id, { ...one, id });
+    const id = await findMainlineCommit(checkout.place, { commit: one.id, history, taskId: one.task });
+    commits.getOrInsert(id, []).push({ ...one, id });
   }
   const { stdout } = await gitIn(checkout, ['rev-list', '--topo-order', '--reverse', head, `^${base}`]);
-  return stdout.split('\n').flatMap((id) => commits.get(id) ?? []);
+  return stdout.split('\n').map((id) => commits.get(id) ?? []);
 }
 
 function describeCommits(
@@ -109,6 +105,8 @@ const EDITS = {
 function openPort(trials: Trials): BlamePort<OwnedCommit> {
   const { checkout, head, task } = trials;
   const { base, setup = '', verify } = task.worktree;
+  const obtainTrial = openTrials(trials);
+  let confirmed: Trial | undefined;
   return {
     async judge(undone, source) {
       const commit = source?.id ?? head;
@@ -119,21 +117,17 @@ function openPort(trials: Trials): BlamePort<OwnedCommit> {
       );
       const edits = await findEditsBetween(checkout, { baseline, commit });
       if (edits === undefined) return { kind: 'passed' };
-      const earlier = await commitTree(
-        checkout,
-        await writeEarlierTree(checkout, edits, `${setup}\n${verify}`),
-        commit,
-      );
-      const runs = { earlier: 0, own: 0, base: 0 };
-      const judgement = await judgeEarlierTests((subject) => {
+      const tree = await writeEarlierTree(checkout, edits, `${setup}\n${verify}`);
+      const subjects = { earlier: await commitTree(checkout, tree, commit), own: commit, base };
+      const made: Record<Subject, Trial[]> = { earlier: [], own: [], base: [] };
+      const judgement = await judgeEarlierTests(async (subject) => {
         // The verdict quotes the output of a failure on `source`, and the history has none.
-        const trial = {
-          subject,
-          number: runs[subject]++,
-          mayRecallFailure: subject === 'earlier' && source === undefined,
-        };
-        return obtainTrial(trials, { earlier, own: commit, base }[subject], trial);
-      });
+        const mayRecallFailure = subject === 'earlier' && source === undefined;
+        const trial = await obtainTrial(subjects[subject], { subject, number: made[subject].length, mayRecallFailure });
+        made[subject].push(trial);
+        return trial;
+      }, confirmed);
+      if (judgement.kind === 'failed') confirmed ??= made.earlier.at(-1);
       // The merge queue has verified the result, so no item is to blame for that.
       if (source === undefined && (judgement.kind === 'own-failure' || judgement.kind === 'unknown')) {
         const message = `the earlier tests cannot run, because the result fails its own here: ${judgement.failure.reason}`;
@@ -154,33 +148,34 @@ function openPort(trials: Trials): BlamePort<OwnedCommit> {
   };
 }
 
+interface TrialOrder {
+  readonly subject: Subject;
+  /** Counts the runs of `subject` within a judgement, from 0. */
+  readonly number: number;
+  /** Whether a failure from the history of the machine will do, which lacks its output. */
+  readonly mayRecallFailure: boolean;
+}
+
 /**
- * One run of `verify` on `commit`. `number` counts the runs of `subject` within a judgement, from 0. What this machine knows of
- * the same files is used instead, so a check that is resumed or repeated does not run them again.
+ * Returns a function that obtains one run of `verify` on a commit. What this search or this machine knows of the same files is
+ * used instead, so a check that is resumed or repeated does not run them again.
  */
-async function obtainTrial(
-  { onOutput, signal, task, workspace }: Trials,
-  commit: string,
-  { mayRecallFailure, number, subject }: { subject: Subject; number: number; mayRecallFailure: boolean },
-): Promise<Trial> {
-  const known = await workspace.tests.read({ commit, task });
-  const pass = known.findLast(({ hasPassed }) => hasPassed);
-  if (pass !== undefined) return { failure: undefined, tests: pass.tests };
-  const failed = mayRecallFailure ? known.filter((run) => run.subject === SUBJECT)[number] : undefined;
-  if (failed !== undefined) return { failure: { reason: 'verify failed', output: '' }, tests: failed.tests };
-  onOutput(ANNOUNCEMENTS[subject]);
-  // A reused `setup` may have caused the failure that a second run is to confirm.
-  const candidate = await workspace.stack({
-    parent: commit,
-    batch: { task, requests: [], isFresh: number > 0 },
-    signal,
-  });
-  const outcome = await candidate.verify({ onOutput, signal }).finally(() => candidate.release());
-  signal.throwIfAborted();
-  const { isSetupReused, kind, tests } = outcome;
-  await workspace.tests.add(
-    { commit, task },
-    { hasPassed: kind === 'passed', subject: SUBJECT, ...(!tests?.isPartial && present({ tests })) },
-  );
-  return { failure: kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests };
+function openTrials(trials: Trials): (commit: string, order: TrialOrder) => Promise<Trial> {
+  const { onOutput, task, workspace } = trials;
+  const made = new Map<string, Trial>();
+  return async (commit, { mayRecallFailure, number, subject }) => {
+    const known = await workspace.tests.read({ commit, task });
+    const pass = known.findLast(({ hasPassed }) => hasPassed);
+    if (pass !== undefined) return { failure: undefined, tests: pass.tests };
+    const key = `${await workspace.treeOf(commit)} ${number}`;
+    const own = made.get(key);
+    if (own !== undefined) return own;
+    const failed = mayRecallFailure ? known.filter((run) => run.subject === SUBJECT)[number] : undefined;
+    if (failed !== undefined) return { failure: { reason: 'verify failed', output: '' }, tests: failed.tests };
+    onOutput(ANNOUNCEMENTS[subject]);
+    // A reused `setup` may have caused the failure that a second run is to confirm.
+    const outcome = await runSuite(trials, { commit, isFresh: number > 0, subject: SUBJECT });
+    const { isSetupReused, kind, tests } = outcome;
+    return made.getOrInsert(key, { failure: kind === 'failed' ? outcome.failure : undefined, isSetupReused, tests });
+  };
 }

@@ -1,14 +1,12 @@
 /** Runs the tests of a backlog's result on the source of its base, beside the tester. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { isStepTimeout } from '#base/errors/reasons.ts';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { ItemJson, ItemProof } from '#consensus/tasks/goal/item.ts';
 import { isPerTask } from '#consensus/tasks/queue/check-key.ts';
-import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
 import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
@@ -17,13 +15,13 @@ import type { TestResults } from '../../checks/test-results/results.ts';
 import { lastVerifyTime } from '../../checks/verify-time.ts';
 import { Objects } from '../../git/objects.ts';
 import type { Worktree } from '../../git/place.ts';
-import type { MergeWorkspace } from '../../merge-queue/port.ts';
-import { findAddition, WHOLE } from '../../worktree/record/task-commits.ts';
+import { findMainlineCommit } from '../../worktree/record/task-commits.ts';
+import { runSuite, type SuiteOrder } from './suite-run.ts';
 
 /** The time limit of `verify` on the base's source, relative to its usual time. The test of a hang or a slowdown may never end there. */
 const BASE_LIMIT = { factor: 4, extraMs: 10_000 } as const;
 
-interface ProofOrder {
+interface ProofOrder extends SuiteOrder {
   /** The tester's checkout, in which only git objects are written. */
   readonly checkout: Worktree;
   readonly head: string;
@@ -31,10 +29,6 @@ interface ProofOrder {
   readonly items: readonly ItemJson[];
   /** Whether `verify` may run. Only the first tester of a round does that; the others use what their machine knows. */
   readonly isFirst: boolean;
-  readonly signal: AbortSignal;
-  readonly task: CheckedTask;
-  readonly workspace: MergeWorkspace;
-  onOutput(text: string): void;
 }
 
 /** What the result's run of `verify` says about the tests of the items. */
@@ -53,10 +47,7 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
   for (const { commits: own = [], id } of items.filter(({ commits }) => commits !== undefined)) {
     const commits: string[] = [];
     for (const { commit, task: taskId } of own)
-      commits.push(
-        (history === 'merge' && (await findAddition(checkout.place, { commit, history, part: WHOLE, taskId }))?.id) ||
-          commit,
-      );
+      commits.push(await findMainlineCommit(checkout.place, { commit, history, taskId }));
     backlog.set(id, await readItemTests(checkout, { commits, head, objects }));
   }
   // Such commands may select other tests than they did for the tasks.
@@ -93,24 +84,13 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
 /** The results of `verify` on the files of `commit`. Undefined if no known runner reports any, or the commands cannot run. */
 async function obtainResults(
   commit: string,
-  { isFirst, onOutput, signal, task, workspace }: ProofOrder,
+  order: ProofOrder,
   limit: { readonly verifyTimeoutMs?: Millis } = {},
 ): Promise<TestResults | undefined> {
+  const { isFirst, signal, task, workspace } = order;
   const known = (await workspace.tests.read({ commit, task })).at(-1);
   if (known !== undefined || !isFirst) return known?.tests;
-  const run = async (): Promise<TestResults | undefined> => {
-    const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [] }, signal });
-    const outcome = await candidate.verify({ onOutput, signal, ...limit }).finally(() => candidate.release());
-    // A runner that is stopped reports the tests that it interrupts as failed.
-    const tests = outcome.kind === 'failed' && isStepTimeout(outcome.failure.reason) ? undefined : outcome.tests;
-    // With a subject, the merge queue does not take it for a run of its own.
-    await workspace.tests.add(
-      { commit, task },
-      { hasPassed: outcome.kind === 'passed', subject: 'proof', ...present({ tests }) },
-    );
-    return tests;
-  };
-  const results = await run().catch(ifSwarmError);
+  const outcome = await runSuite(order, { commit, subject: 'proof', ...limit }).catch(ifSwarmError);
   signal.throwIfAborted();
-  return results;
+  return outcome?.tests;
 }

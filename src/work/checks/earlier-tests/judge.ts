@@ -43,13 +43,17 @@ export type Judgement<F extends Failure = Failure> =
 /**
  * Runs the earlier tests and judges the outcome. A failure must occur twice to count. Calls `run` once if the earlier tests
  * pass, and at most six times otherwise.
+ *
+ * @param confirmed A failure of the earlier tests that has already occurred twice, on other files. A run is not repeated
+ *   if it has no further failure.
  */
 export async function judgeEarlierTests<F extends Failure>(
   run: (subject: Subject) => Promise<Trial<F>>,
+  confirmed?: Trial,
 ): Promise<Judgement<F>> {
   let known: Trial<F> | undefined;
   const base = async (): Promise<Trial<F>> => (known ??= await run('base'));
-  const first = await runFirst(run);
+  const first = await runFirst(run, confirmed);
   if (foundNoTests(first) && foundNoTests(await base())) return { kind: 'no-tests' };
   if (first.failure === undefined) return { kind: foundNoTests(first) ? 'not-run' : 'passed' };
   const own = await runOwn(run, base);
@@ -57,17 +61,17 @@ export async function judgeEarlierTests<F extends Failure>(
   if (isWithin(first, own))
     return hasRunTests(first) ? { kind: 'passed' } : { kind: 'unknown', failure: first.failure };
   if (failsOnlyStyle(first) && isComplete(first, { base: await base(), own })) return { kind: 'passed' };
-  return confirm(isStepTimeout(first.failure.reason) ? first : await run('earlier'), own);
+  return confirm(isStepTimeout(first.failure.reason) || isWithin(first, confirmed) ? first : await run('earlier'), own);
 }
 
 /**
  * Runs the earlier tests for the first time. A timeout and a run without tests are not confirmed later, so either is
  * repeated here if a reused `setup` may have caused it.
  */
-async function runFirst<T extends Trial>(run: (subject: Subject) => Promise<T>): Promise<T> {
+async function runFirst<T extends Trial>(run: (subject: Subject) => Promise<T>, confirmed?: Trial): Promise<T> {
   const first = await run('earlier');
   const isFinal = first.failure === undefined ? foundNoTests(first) : isStepTimeout(first.failure.reason);
-  return isFinal && first.isSetupReused ? run('earlier') : first;
+  return isFinal && first.isSetupReused && !isWithin(first, confirmed) ? run('earlier') : first;
 }
 
 /** Runs the task's own commit, and repeats the run if it has a failure that the base lacks, other than a timeout. */
@@ -94,8 +98,8 @@ function isComplete(earlier: Trial, { base, own }: Record<'base' | 'own', Trial>
 }
 
 /** True if `trial` fails, and has no failure that `other` lacks. */
-function isWithin(trial: Trial, other: Trial): boolean {
-  if (trial.failure === undefined || other.failure === undefined) return false;
+function isWithin(trial: Trial, other: Trial | undefined): boolean {
+  if (trial.failure === undefined || other?.failure === undefined) return false;
   const { counts, names } = trial.tests ?? {};
   if (counts === undefined || counts.failed === 0) return failsAlike(other.failure, trial.failure);
   if (counts.failed > (other.tests?.counts.failed ?? 0)) return false;

@@ -210,6 +210,12 @@ export async function findAddition(place: RunPlace, merged: MergedCommit): Promi
   return (await readMessages(place, isHere ? ['--max-count=1', commit] : [...refs, `--grep=${trailer}`])).find(isOnly);
 }
 
+/** The commit on the first-parent line of the result that has added a merged commit: with `history: merge` its merge, else itself. */
+export async function findMainlineCommit(place: RunPlace, merged: Omit<MergedCommit, 'part'>): Promise<string> {
+  const merge = merged.history === 'merge' ? await findAddition(place, { ...merged, part: WHOLE }) : undefined;
+  return merge?.id ?? merged.commit;
+}
+
 /** The line with which git names the commit that a revert undoes. Release tools pair the two by it. */
 const REVERTED_ID = /(?<=^This reverts commit )[\da-f]{40,64}/gm;
 

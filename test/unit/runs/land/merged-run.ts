@@ -1,10 +1,10 @@
 /** A run whose tasks are merged, in a real repository and the real state machine, but without a swarm of processes. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import type { RunFence, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { CommandOf, RunFence, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import type { RunJson } from '#consensus/tasks/run/run.ts';
@@ -185,6 +185,17 @@ export class MergedRun {
       this.repository.place,
       refs.map((ref) => ({ ref, to })),
     );
+  }
+
+  /** Replaces the head with the commit `to`, as a fold or a restack does. Waits until no worker holds the merge queue. */
+  async rewrite(decision: Pick<CommandOf<'decide-merge'>, 'folded' | 'rewritten' | 'to'>): Promise<void> {
+    const { log } = this.swarm;
+    await expect.poll(() => log.machine.viewOfQueue('r1')?.lease).toBeUndefined();
+    const from = log.machine.viewOfQueue('r1')?.head ?? '';
+    const holder = { queue: 'r1', fence: log.ok({ kind: 'take-queue', queue: 'r1', holder: 'test' }).fence };
+    log.ok({ kind: 'decide-merge', ...holder, ...decision, from, tasks: [], verified: true });
+    log.ok({ kind: 'record-merge', ...holder, head: decision.to });
+    log.ok({ kind: 'release-queue', ...holder });
   }
 
   /** Lets a real worker do a task that has a bare id. */

@@ -144,6 +144,26 @@ test.each([
   expect(goal.criteria.find(({ damage }) => damage)?.evidence).toMatch(/"two".*only the user.*task b.*not ok/s);
 });
 
+test.each([
+  { why: 'twice, for a single task', hasOther: false, count: 2 },
+  { why: 'twice, then once for each half and on the source of the culprit', hasOther: true, count: 5 },
+])('failing tests run $why', async ({ count, hasOther }) => {
+  const { check, runs, work } = await openRun({ hasItems: false });
+  await work('a', { one: 'new' }, 'one');
+  if (hasOther) await work('b', { two: 'old new' }, 'two');
+  const before = runs();
+  expect([unmetIn(await check()), runs() - before]).toEqual(['no damage', count]);
+});
+
+test('tests that are due still run after a later task was folded into their commit', async () => {
+  const { check, run, work } = await openRun();
+  await work('a', { one: 'new' }, 'one');
+  await work('b', { more: '' });
+  const to = run.git('commit-tree', '-p', run.base, '-m', 'Both', `${(await run.commits()).at(-1)}^{tree}`);
+  await run.rewrite({ to, rewritten: [], folded: ['r1/a', 'r1/b'].map((taskId) => ({ taskId, commit: to })) });
+  expect(unmetIn(await check())).toBe('a');
+});
+
 test('an accepted edit is expected, and hides no other in its file', async () => {
   const { check, outcomes, work } = await openRun();
   await work('a', { one: 'new' }, 'one');

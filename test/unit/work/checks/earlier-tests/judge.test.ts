@@ -164,6 +164,15 @@ const ROWS: readonly { why: string; trials: readonly (readonly [Subject, Trial])
   },
 ];
 
+test.each([
+  { why: 'within a confirmed one is not repeated', first: redA, runs: 1 },
+  { why: 'of another test is repeated', first: redB, runs: 2 },
+])('a failure $why', async ({ first, runs }) => {
+  let count = 0;
+  const run = async (subject: Subject) => (subject === 'earlier' && ++count ? first : green);
+  expect([(await judgeEarlierTests(run, ran(0, ['a', 'c']))).kind, count]).toEqual(['failed', runs]);
+});
+
 test.each(ROWS)('$why: $expected.kind', async ({ trials, expected }) => {
   const subjects: Subject[] = [];
   const judgement = await judgeEarlierTests(async (subject) => trials[subjects.push(subject) - 1]?.[1] ?? green);
