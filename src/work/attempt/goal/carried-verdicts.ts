@@ -20,8 +20,8 @@ export interface ResultDifference {
   readonly paths: readonly string[];
   /** Those of `paths` that all code depends on, such as manifests and build settings. */
   readonly settings: readonly string[];
-  /** Those of `paths` that the result has as the run's base does. */
-  readonly restored: readonly string[];
+  /** Those of `paths` that a task had changed in that commit, and that its work in the result leaves alone. */
+  readonly withdrawn: readonly string[];
   /** The paths that each commit of the run's unlanded work changes. */
   readonly filesByCommit: ReadonlyMap<string, readonly string[]>;
 }
@@ -60,11 +60,10 @@ export function decideScope(facts: ScopeFacts): TesterScope {
   const { commit, difference, share, since, tasks, untested } = facts;
   const work = tasks.filter(({ abandoned, role }) => role === undefined && !abandoned);
   const ended = work.filter(({ finishedIndex }) => (finishedIndex ?? 0) > since);
-  const built = new Set([...difference.filesByCommit.values()].flat());
   // Any item may have been built on work that has left the result.
   const hasLostWork =
     ended.some((task) => isRevert(task) || task.takesOut !== undefined || task.state !== 'completed') ||
-    difference.restored.some((path) => isSource(path) && !built.has(path));
+    difference.withdrawn.some(isSource);
   if (difference.settings.length > 0 || (hasLostWork && difference.paths.length > 0)) return WHOLE_SCOPE;
 
   // A failure has no known place in the code, so any change may have cured it. On the same commit, a user asks for another try.
@@ -98,6 +97,7 @@ export function decideScope(facts: ScopeFacts): TesterScope {
 
   const judged = share.items.filter(({ delivery }) => delivery === undefined);
   const covered = new Set(judged.flatMap(({ id }) => files.get(id) ?? []));
+  const built = new Set([...difference.filesByCommit.values()].flat());
   const uncovered = difference.paths.filter((path) => isSource(path) && built.has(path) && !covered.has(path));
   const asked = share.criteria.filter(({ id }) => !carried.some((one) => one.id === id));
   const isOfOthers = (path: string): boolean =>

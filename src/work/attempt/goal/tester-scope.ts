@@ -10,7 +10,7 @@ import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
 import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import { findAddition, WHOLE } from '../../worktree/record/task-commits.ts';
+import { findMainlineCommit, isLandingOf, readLog } from '../../worktree/record/task-commits.ts';
 import { DEPENDENCY_PATHSPECS } from '../../worktree/setup/manifests.ts';
 import { decideScope, type ResultDifference, type TesterScope, WHOLE_SCOPE } from './carried-verdicts.ts';
 import type { RoleSetting } from './port.ts';
@@ -62,9 +62,10 @@ export async function readTesterScope(checkout: Worktree, tester: Tester): Promi
 
 async function readDifference(
   checkout: Worktree,
-  { base, from, history, to }: Pick<WorktreeSpec, 'base' | 'history'> & Readonly<Record<'from' | 'to', string>>,
+  { from, history, to }: Pick<WorktreeSpec, 'history'> & Readonly<Record<'from' | 'to', string>>,
   tasks: readonly TaskJson[],
 ): Promise<ResultDifference> {
+  const { place } = checkout;
   const diff = async (trees: readonly [string, string], pathspecs: readonly string[] = []) => {
     const flags = ['-r', '-z', '--name-only', '--no-renames', '--ignore-submodules=none'];
     const { stdout } = await gitIn(checkout, ['diff-tree', ...flags, ...trees, '--', ...pathspecs]);
@@ -73,12 +74,17 @@ async function readDifference(
   const filesByCommit = new Map<string, readonly string[]>();
   for (const task of tasks.filter(({ isLanded, merged }) => merged && !isLanded)) {
     for (const commit of listMergedCommits(task)) {
-      const merged = { commit, history, part: WHOLE, taskId: bareId(task.id) };
-      const addition = (history === 'merge' && (await findAddition(checkout.place, merged))?.id) || commit;
+      const addition = await findMainlineCommit(place, { commit, history, taskId: bareId(task.id) });
       filesByCommit.set(commit, await diff([`${addition}^`, addition]));
     }
   }
-  const [paths, changed] = [await diff([from, to]), new Set(await diff([base, to]))];
-  const settings = await diff([from, to], SETTINGS_PATHSPECS);
-  return { paths, settings, restored: paths.filter((path) => !changed.has(path)), filesByCommit };
+  const withdrawn = new Set<string>();
+  for (const former of await readLog(place, ['--first-parent', from, `^${to}`])) {
+    const authors = tasks.filter(({ id, isLanded }) => !isLanded && isLandingOf(former, place.run, bareId(id)));
+    if (authors.length === 0) continue;
+    const kept = authors.flatMap(listMergedCommits).flatMap((commit) => filesByCommit.get(commit) ?? []);
+    for (const path of await diff([`${former.id}^`, former.id])) if (!kept.includes(path)) withdrawn.add(path);
+  }
+  const [paths, settings] = [await diff([from, to]), await diff([from, to], SETTINGS_PATHSPECS)];
+  return { paths, settings, withdrawn: paths.filter((path) => withdrawn.has(path)), filesByCommit };
 }

@@ -30,8 +30,9 @@ export function carryVerdicts(backlog: Backlog, setting: RoleSetting, commit: st
         return [merged, (isDivided ? edits.slice(-1) : edits).flatMap(pathsOf)];
       }),
   );
-  const restored = lost.flatMap(pathsOf).filter((path) => !after.edits.flatMap(pathsOf).includes(path));
-  const difference = { filesByCommit, paths: differing.flatMap(pathsOf), restored, settings: [] };
+  const kept = [...after.edits.flatMap(pathsOf), ...[...filesByCommit.values()].flat()];
+  const withdrawn = lost.flatMap(pathsOf).filter((path) => !kept.includes(path));
+  const difference = { filesByCommit, paths: differing.flatMap(pathsOf), settings: [], withdrawn };
   const since = Math.min(...listEarlierTesters({ ...setting, record }).map(({ last }) => last?.fence ?? 0));
   const { carried } = decideScope({ commit, difference, share, since, tasks, untested: [] });
   const stale = carried.find(({ id }) => differing.some(({ item }) => item === id));

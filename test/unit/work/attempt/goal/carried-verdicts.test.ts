@@ -34,7 +34,7 @@ function askedAfter({ paths = [], verdicts = {}, items = {}, tasks = [], plain =
     difference: {
       paths,
       settings: [],
-      restored: [],
+      withdrawn: [],
       filesByCommit: new Map(Object.entries(FILES)),
       ...more.difference,
     },
@@ -89,7 +89,7 @@ test.each([
   { why: 'a removal', paths: ['a.js'], tasks: [later('out', { takesOut: ['z'] })], asked: ALL },
   { why: 'a revert', paths: ['a.js'], tasks: [later('undo', { source: 'revert:r/z' })], asked: ALL },
   { why: 'the drop of a task', paths: ['a.js'], tasks: [later('z', { state: 'cancelled' })], asked: ALL },
-  { why: 'the loss of unmerged work', paths: ['z.js'], difference: { restored: ['z.js'] }, asked: ALL },
+  { why: 'the loss of unmerged work', paths: ['z.js'], difference: { withdrawn: ['z.js'] }, asked: ALL },
   { why: 'the merge of the work that was judged', ...early({}), asked: '' },
   { why: 'its merge without the item', ...early({ state: 'open' }), asked: 'a' },
   { why: 'its merge without a commit for the item', ...early({ commits: undefined }), asked: 'a' },

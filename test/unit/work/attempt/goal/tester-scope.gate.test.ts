@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest';
 import { splitBlocks } from '#prompts/blocks.ts';
 import { describeEvidence } from '#views/item-report.ts';
+import { commitOn } from '../../../../support/worktree/queue.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { mergedRun } from '../../../runs/land/merged-run.ts';
 
 const IDS = ['a', 'b'];
 
-/** A backlog whose items `a` and `b` have a file each, and that a tester has found met. */
-async function checkedRun(worktree: object = {}) {
+/** A backlog whose items `a` and `b` have a file each, and that a tester has found met. Both change the files `shared`. */
+async function checkedRun(worktree: object = {}, shared: readonly string[] = []) {
   const criteria = IDS.map((id) => ({ id, text: id, coveredBy: [id], item: {} }));
   const goal = { criteria, assumptions: [], tester: {} };
   const run = await mergedRun({ executors: ['exec: agent'], tasks: {}, worktree, goal });
@@ -36,7 +37,7 @@ async function checkedRun(worktree: object = {}) {
     );
     return told;
   };
-  for (const id of IDS) await work(id, { [`${id}.js`]: id });
+  for (const id of IDS) await work(id, Object.fromEntries([`${id}.js`, ...shared].map((path) => [path, id])));
   await check();
   const readGoal = async () => (await run.store.run()).goal;
   return { check, first: (await readGoal()).check.commit, readGoal, run, work };
@@ -71,6 +72,19 @@ test('a manifest or a message of the user has everything tried again', async () 
   run.swarm.log.submit({ id: 'r1/waiting', prompt: 'Wait.', requires: ['absent'], worktree: run.worktree() });
   await run.swarm.execute({ kind: 'comment', taskId: 'r1/waiting', by: 'ann', text: 'Use tabs.' });
   await run.swarm.execute({ kind: 'cancel', taskId: 'r1/waiting', reason: 'Not now.' });
+  expect((await check())?.criteria).toBe('- a: a\n- b: b');
+});
+
+test('an item is tried again if its work has lost a file that another item changes, as in a resolved conflict', async () => {
+  const { check, run } = await checkedRun({}, ['shared.js']);
+  const [formerA, formerB] = await run.commits();
+  const a = commitOn(run.repository, run.base, { 'a.js': 'a' }, 'a\n\nRaft-Task: r1/a');
+  const b = commitOn(run.repository, a, { 'b.js': 'b', 'shared.js': 'only b' }, 'b\n\nRaft-Task: r1/b');
+  const rewritten = [
+    { from: formerA, to: a },
+    { from: formerB, to: b },
+  ];
+  await run.rewrite({ to: b, rewritten });
   expect((await check())?.criteria).toBe('- a: a\n- b: b');
 });
 
