@@ -15,7 +15,7 @@ const number = existsSync(STAND_IN_LOG) ? readFileSync(STAND_IN_LOG, 'utf8').tri
 const files = Object.fromEntries(
   process.argv.slice(2).flatMap((arg) => {
     const path = arg.replace(/^[^/]*/, '');
-    return statSync(path, { throwIfNoEntry: false })?.isFile() ? [[arg, readFileSync(path, 'utf8')]] : [];
+    return existsSync(path) && statSync(path).isFile() ? [[arg, readFileSync(path, 'utf8')]] : [];
   }),
 );
 appendFileSync(
