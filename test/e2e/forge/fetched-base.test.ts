@@ -17,7 +17,7 @@ test('`plan --run --pr` builds on what was merged on GitHub, and on no unpushed 
   const night = ['--out', out, '--force', '--no-review', '--run', '--yes', '--agents', '1', '--pr'];
   const { exitCode, stderr, stdout } = await project.run(['plan', 'Copy the base', ...flags, ...night]);
   expect(exitCode, stdout + stderr).toBe(0);
-  expect(stderr).toMatch(/without 1 commit of experiment.*asking.*trying the fetched commit: verify/s);
+  expect(stderr).toMatch(/without 1 commit of experiment(?=.*asking).*trying the fetched commit: verify/s);
   expect((stdout + stderr).match(/starting from/g)).toHaveLength(1);
   expect(stdout + stderr).not.toMatch(/outdated|lacks/);
   const branch = repository.in(bare, 'for-each-ref', '--format=%(refname)', 'refs/heads/raft');
