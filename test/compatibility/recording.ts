@@ -94,7 +94,15 @@ export function readFacts<Facts>(release: string, subject: string): Facts {
 
 /** Applies the intended changes of JSON to a field of the recorded facts. Releases up to 0.11.0 showed a parked attempt as failed. */
 function asShownToday(key: string, value: GoalJson['check']): unknown {
-  return key === 'history' && Array.isArray(value) ? value.map(markParked) : withoutCheckLists(key, value);
+  if (key === 'history' && Array.isArray(value)) return value.map(markParked);
+  return withoutOtherTitles(withoutCheckLists(key, value));
+}
+
+/** Leaves out `otherTasks` from a task of a backlog. That list is derived for prompts, and no longer names unrelated work. */
+function withoutOtherTitles(value: Partial<TaskDetail> | null): unknown {
+  if (value?.otherTasks === undefined || (value.items ?? value.quotedItems) === undefined) return value;
+  const { otherTasks: _derived, ...task } = value;
+  return task;
 }
 
 /** Reads `goal.check` of a run as it is shown today. Its former lists remain in the results of the testers. */

@@ -23,8 +23,7 @@ describe.each(releasesWith('unfinished-runs'))('the unfinished backlog of releas
   test('has a landed item, one that was taken out, and one that waits', async () => {
     const { hashes, machine } = await replay(join(folder, 'whole-log'));
     expect(hashes.get(last.index)).toBe(last.stateHash);
-    // The list of other tasks is not stored, and no longer names those of unrelated items.
-    expect(detailsIn(machine)).toMatchObject(asStored(tasks).map(({ otherTasks: _derived, ...stored }) => stored));
+    expect(detailsIn(machine)).toMatchObject(asStored(tasks));
     const [backlog] = machine.describeRuns();
     expect(backlog).toMatchObject({ ...run, state: 'needs-review', landedPart: { ...run.landedPart, into: 'main' } });
     expect(backlog?.goal?.items).toMatchObject([
