@@ -160,9 +160,12 @@ test('an item that turns out to need two opened pull requests joins the later on
   expect([pulls.length, goal.items.map(({ pullRequest }) => pullRequest.at(-1)).join('')]).toEqual([1, '222']);
 });
 
-/** Runs a night of two issues, whose trials run `script` with `item` and the test's directory `here`. */
+/**
+ * A night of three issues, whose trials run `script` with `item` and the test's directory `here`.
+ * The first needs no trial, because the queue has verified its files.
+ */
 async function tryingWith(script: string) {
-  const night = await nights(['', '']);
+  const night = await nights(['', '', '']);
   const { project } = night;
   const file = project.write(
     'verify.cjs',
@@ -174,13 +177,13 @@ async function tryingWith(script: string) {
 }
 
 test('trials run side by side, and a pull request opens while another item is still being verified', async () => {
-  const { flags, it, listOpen, night, project } = await tryingWith(`if (item === 'item-101') until('opened');`);
-  it.github.intercept = async ({ name }, execute) => {
-    if (name === 'createPullRequest') project.write('opened', '');
+  const { flags, it, listOpen, night, project } = await tryingWith(`if (item === 'item-102') until('opened');`);
+  it.github.intercept = async ({ name, variables }, execute) => {
+    if (name === 'createPullRequest' && variables.input.title.includes('item-103')) project.write('opened', '');
     return execute();
   };
   await night(...flags);
-  expect(listOpen()).toEqual(['#102 CHANGELOG.md item-102', '#101 CHANGELOG.md item-101']);
+  expect(listOpen()).toEqual([101, 103, 102].map((number) => `#${number} CHANGELOG.md item-${number}`));
 });
 
 test('a trial that listens on a fixed port is stopped, and runs again alone', async () => {
@@ -188,7 +191,7 @@ test('a trial that listens on a fixed port is stopped, and runs again alone', as
     const listen = (port) => require('net').createServer().on('error', () => listen(port + 1)).listen(port, '127.0.0.1');
     if (item === 'item-102' && !fs.existsSync(here + '/served')) fs.writeFileSync(here + '/served', ''), listen(20000);`);
   await night(...flags);
-  expect(listOpen().sort()).toEqual(['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102']);
+  expect(listOpen().sort()).toEqual([101, 102, 103].map((number) => `#${number} CHANGELOG.md item-${number}`));
 });
 
 test('a branch that was pushed without a pull request gets none once an item of it is reverted', async () => {
