@@ -56,14 +56,15 @@ function isGood({ plan }: Backlog, item: Item, files: Files): boolean {
   return plan.hasTester ? files.statusOf(item) === 'met' : files.isBuilt(item);
 }
 
-/** The log has a new task, and the result `head`. The run repairs and takes out only what an agent has found wrong. */
+/** The log has a new task, and the result `head`. The run repairs and takes out only what an agent has found wrong, or needs that. */
 export function checkAddedTask(backlog: Backlog, { id, replannedFor, spec }: TaskRecord, head: string): void {
   const { failed, plan, world } = backlog;
   const files = backlog.filesOf(head);
   for (const item of plan.items) {
     const isRepaired = replannedFor === 'criteria' && spec.prompt?.includes(item.id);
     const isRemoved = spec.worktree?.takesOut?.includes(item.id);
-    if ((isRepaired || isRemoved) && isGood(backlog, item, files) && !failed.has(item.id))
+    const goesWithAnother = isRemoved && spec.worktree?.takesOut?.includes(item.needs?.item ?? '');
+    if ((isRepaired || isRemoved) && !goesWithAnother && isGood(backlog, item, files) && !failed.has(item.id))
       throw new Violation(
         'A finished item is not redone',
         `${id} is for ${item.id}, in which nobody has found a fault`,
