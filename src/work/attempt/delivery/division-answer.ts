@@ -103,7 +103,7 @@ function findFault(commits: readonly AnsweredCommit[], at: number): string | und
   return isDoneByItem ? undefined : `${name} has no lines; only an item may have none, and then gets ${WITHOUT_LINES}`;
 }
 
-/** For each commit, the ids of the other items that need it, directly or through later commits. */
+/** Lists the items that depend on each commit, directly or through later commits, other than the commit's own item. */
 function listNeeders(commits: readonly AnsweredCommit[]): readonly (readonly string[])[] {
   const needers = commits.map(() => new Set<string>());
   for (const [at, { items, needs }] of [...commits.entries()].reverse())

@@ -18,9 +18,9 @@ import { isTestFile } from '../../worktree/files/test-files.ts';
 export interface ResultDifference {
   /** The paths that differ. */
   readonly paths: readonly string[];
-  /** Those of `paths` that all code depends on, such as manifests and build settings. */
+  /** The differing files that all code depends on, such as manifests and build settings. */
   readonly settings: readonly string[];
-  /** Those of `paths` that a task had changed in that commit, and that its work in the result leaves alone. */
+  /** The files whose change a task has withdrawn: it had changed them in the earlier commit, and does not in the result. */
   readonly withdrawn: readonly string[];
   /** The paths that each commit of the run's unlanded work changes. */
   readonly filesByCommit: ReadonlyMap<string, readonly string[]>;
