@@ -1,7 +1,7 @@
 import { logIndex, term } from '#base/values/ids.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 
 /**
  * How long a snapshot of the task log blocks the event loop: capturing the state, encoding or decoding one chunk, and

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode } from '#base/errors/errors.ts';
-import type { TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskFence, TaskSpec } from '#domain/commands/command.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import { Service } from './soak/service.ts';
 import { bullJobs, type JobsPerSecond, startBull } from './tasks/bull.ts';

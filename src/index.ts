@@ -9,9 +9,14 @@ export { listRuns, openRun, runPlan } from '#surfaces/api/run-plan.ts';
 // The rest, by module.
 
 export { type ErrorCode, type ErrorKind, SwarmError } from '#base/errors/errors.ts';
-export type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-export type { ResultValues } from '#consensus/tasks/commands/result.ts';
-export type { Finding, FindingKind, FindingState, Severity, Witness } from '#consensus/tasks/findings/finding.ts';
+export type { AgentDefinition } from '#definitions/agents/definition.ts';
+export type { Diagnostic } from '#definitions/agents/diagnostic.ts';
+export type { LintResult } from '#definitions/agents/load.ts';
+export { lintAgentFile, loadAgentFile, loadAgentFile as loadAgent } from '#definitions/agents/load.ts';
+export type { HookReport } from '#definitions/hooks/runner.ts';
+export type { TaskCommand, TaskSpec } from '#domain/commands/command.ts';
+export type { ResultValues } from '#domain/commands/result.ts';
+export type { Finding, FindingKind, FindingState, Severity, Witness } from '#domain/findings/finding.ts';
 export type {
   AgentChoice,
   CriterionVerdict,
@@ -19,12 +24,12 @@ export type {
   GoalCheck,
   GoalJson,
   ProposedTask,
-} from '#consensus/tasks/goal/goal.ts';
-export type { ItemClaim, ItemCommit, ItemJson, ItemOutcome, PlannedItem } from '#consensus/tasks/goal/item.ts';
-export type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-export type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';
-export type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-export type { RunState } from '#consensus/tasks/run/run.ts';
+} from '#domain/goal/goal.ts';
+export type { ItemClaim, ItemCommit, ItemJson, ItemOutcome, PlannedItem } from '#domain/item/item.ts';
+export type { TaskEvent } from '#domain/machine/change.ts';
+export type { QueueJson, QueueView } from '#domain/queue/queue-view.ts';
+export type { FollowStatus } from '#domain/run/follow.ts';
+export type { RunState } from '#domain/run/run.ts';
 export type {
   AgentResult,
   Approval,
@@ -36,15 +41,10 @@ export type {
   ReviewSpec,
   TestCounts,
   Verification,
-} from '#consensus/tasks/task/evidence.ts';
-export type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
-export type { TaskDetail, TaskJson, TaskState, WorkPhase } from '#consensus/tasks/task/task.ts';
-export type { Usage } from '#consensus/tasks/task/usage.ts';
-export type { AgentDefinition } from '#definitions/agents/definition.ts';
-export type { Diagnostic } from '#definitions/agents/diagnostic.ts';
-export type { LintResult } from '#definitions/agents/load.ts';
-export { lintAgentFile, loadAgentFile, loadAgentFile as loadAgent } from '#definitions/agents/load.ts';
-export type { HookReport } from '#definitions/hooks/runner.ts';
+} from '#domain/task/evidence.ts';
+export type { SecondPass } from '#domain/task/second-pass-record.ts';
+export type { TaskDetail, TaskJson, TaskState, WorkPhase } from '#domain/task/task.ts';
+export type { Usage } from '#domain/task/usage.ts';
 export type { AssignedWorktree } from '#runs/act/claim.ts';
 export type { Told } from '#runs/act/tell.ts';
 export type { GoalPlan } from '#runs/planning/goal-plan.ts';

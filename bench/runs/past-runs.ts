@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { swarmFolder } from '#base/state/state-layout.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';

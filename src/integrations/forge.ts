@@ -1,6 +1,6 @@
 /** The service that hosts a pull request, as far as following needs it. `github/forge.ts` is the adapter. */
 import type { Millis } from '#base/values/ids.ts';
-import type { CommentState, Mergeability } from '#consensus/tasks/run/follow.ts';
+import type { CommentState, Mergeability } from '#domain/run/follow.ts';
 
 /** The latest execution of a check on one commit. */
 export interface Check {

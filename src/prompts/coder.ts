@@ -3,8 +3,8 @@
 import type { BareId, Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asData, asPath, withoutMiddle } from '#base/values/text.ts';
-import type { Note } from '#consensus/tasks/task/note.ts';
-import type { PlanContext } from '#consensus/tasks/task/planned.ts';
+import type { Note } from '#domain/task/note.ts';
+import type { PlanContext } from '#domain/task/planned.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText, splitBlocks, withEscapes } from './blocks.ts';
 import { CONCERN_LABEL } from './findings.ts';
 import { goalForTask, itemsForTask } from './goal-text.ts';

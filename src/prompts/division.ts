@@ -1,7 +1,7 @@
 /** Asks a model to assign the changed lines of a task to one commit for each item. */
 
 import { asData } from '#base/values/text.ts';
-import type { TaskItem } from '#consensus/tasks/task/planned.ts';
+import type { TaskItem } from '#domain/task/planned.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 
 export const DIVISION_RULES: readonly string[] = [

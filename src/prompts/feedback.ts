@@ -2,9 +2,9 @@
 
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { asData, listText } from '#base/values/text.ts';
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
-import type { Note } from '#consensus/tasks/task/note.ts';
+import type { Rejection } from '#domain/commands/queue-command.ts';
+import type { Review } from '#domain/task/evidence.ts';
+import type { Note } from '#domain/task/note.ts';
 import { asBlock, BLOCK_NOTICE, hasBlock, MAX_FEEDBACK_CHARS, outputTail, quotedPath, withEscapes } from './blocks.ts';
 import { commentText } from './passages.ts';
 

@@ -1,6 +1,6 @@
 /** How findings are explained and listed to a model. */
 import { shortened } from '#base/values/text.ts';
-import { type Finding, isGap } from '#consensus/tasks/findings/finding.ts';
+import { type Finding, isGap } from '#domain/findings/finding.ts';
 import { asBlock } from './blocks.ts';
 
 /** The longest list of findings in a message: about 16,000 tokens. */

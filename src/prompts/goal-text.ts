@@ -2,8 +2,8 @@
 
 import { findLargestShare } from '#base/values/shares.ts';
 import { asPath, clip, counted } from '#base/values/text.ts';
-import { type GoalTexts, wholeGoal } from '#consensus/tasks/goal/specification.ts';
-import type { PlanContext } from '#consensus/tasks/task/planned.ts';
+import { type GoalTexts, wholeGoal } from '#domain/goal/specification.ts';
+import type { PlanContext } from '#domain/task/planned.ts';
 import { type IssueSection, isItem, isSection, splitGoal } from './issue-text.ts';
 
 /** The text of all issues in the planner's message, in UTF-16 code units: about 16,000 tokens. */

@@ -3,11 +3,11 @@
 import { MAX_ITEMS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
-import { readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import type { PlanContext } from '#consensus/tasks/task/planned.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { readFollowUp } from '#domain/item/collect.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
+import type { PlanContext } from '#domain/task/planned.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 
 /** Defines an open item, in the same words for every agent. */
 const OPEN_ITEM =

@@ -1,10 +1,10 @@
 /** The passages that several roles are told. */
 
 import { asData } from '#base/values/text.ts';
-import type { Defect, RunGoal } from '#consensus/tasks/goal/goal.ts';
-import type { ReviewComment } from '#consensus/tasks/task/evidence.ts';
-import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { Defect, RunGoal } from '#domain/goal/goal.ts';
+import type { ReviewComment } from '#domain/task/evidence.ts';
+import type { ResultMessage } from '#domain/task/planned.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import { asBlock } from './blocks.ts';
 
 /** The facts that the tester and the planner of a running run both get. */

@@ -6,7 +6,7 @@ import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asData, asPath } from '#base/values/text.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { asBlock, ESCAPES_NOTICE } from './blocks.ts';
 import { isSection, splitGoal } from './issue-text.ts';
 import { PLANNER_ITEMS } from './items.ts';

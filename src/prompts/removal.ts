@@ -1,7 +1,7 @@
 /** What a coder is told when it must take unmet items out of the result. */
 
 import { asData } from '#base/values/text.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 
 interface RemovalBrief {
   readonly items: readonly ItemJson[];

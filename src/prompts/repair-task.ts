@@ -1,6 +1,6 @@
 /** What the agents of a task that repairs a result are told: its coder, its second pass and its reviewer. */
 
-import type { PlanContext } from '#consensus/tasks/task/planned.ts';
+import type { PlanContext } from '#domain/task/planned.ts';
 import { findingsBlock } from './findings.ts';
 import { baseText } from './passages.ts';
 

@@ -1,7 +1,7 @@
 /** What the planner of a running run is told when it must repair a failed task or a goal check. */
 
 import { asPath, shortened } from '#base/values/text.ts';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
 import {
   bySeverity,
   type Finding,
@@ -9,21 +9,21 @@ import {
   isTriedAgain,
   listFindingItems,
   needsRepair,
-} from '#consensus/tasks/findings/finding.ts';
-import { shareOf } from '#consensus/tasks/goal/areas.ts';
-import { collectItems, readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import { type GoalJson, isPassing, type RunGoal, verdictWord } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { isReplaceable, subjectOf } from '#consensus/tasks/goal/proposal.ts';
-import { canLeaveOutItem, purposeOf, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
-import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
-import { isCheck, roundOf } from '#consensus/tasks/goal/round.ts';
-import { verdictsIn } from '#consensus/tasks/goal/status.ts';
-import { verdictOf } from '#consensus/tasks/goal/verdict.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
+} from '#domain/findings/finding.ts';
+import { shareOf } from '#domain/goal/areas.ts';
+import { type GoalJson, isPassing, type RunGoal, verdictWord } from '#domain/goal/goal.ts';
+import { isReplaceable, subjectOf } from '#domain/goal/proposal.ts';
+import { canLeaveOutItem, purposeOf, withoutStuckItems } from '#domain/goal/referral.ts';
+import { isCheck, roundOf } from '#domain/goal/round.ts';
+import { verdictsIn } from '#domain/goal/status.ts';
+import { verdictOf } from '#domain/goal/verdict.ts';
+import { collectItems, readFollowUp } from '#domain/item/collect.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { listRelatedItems } from '#domain/item/related.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
+import { resultMessages } from '#domain/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { findingsBlock } from './findings.ts';
 import { goalForItems } from './goal-text.ts';

@@ -2,13 +2,13 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath } from '#base/values/text.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import type { AgentResult, EarlierTests, Hold } from '#consensus/tasks/task/evidence.ts';
-import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { Finding } from '#domain/findings/finding.ts';
+import type { AgentResult, EarlierTests, Hold } from '#domain/task/evidence.ts';
+import { reviewRounds } from '#domain/task/review-rounds.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { messagesTo } from '#domain/task/user-messages.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { asBlock, asBlocks, BLOCK_NOTICE, goalText } from './blocks.ts';
 import { CONCERN_LABEL, findingsBlock } from './findings.ts';
 import { goalForTask, itemsForTask } from './goal-text.ts';

@@ -1,7 +1,7 @@
 /** Tells a tester which work others have searched for defects, and so how far its own search goes. */
-import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { GoalCheck } from '#domain/goal/goal.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { asBlock } from './blocks.ts';
 
 /** The longest list of tasks: about 8,000 tokens. */

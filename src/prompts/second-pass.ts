@@ -1,9 +1,9 @@
 /** What a coder is told in a second pass: its method, the author's work, and what to add to its result. */
 
 import { asData, firstItems } from '#base/values/text.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import type { PlanContext } from '#consensus/tasks/task/planned.ts';
-import type { AuthorWork } from '#consensus/tasks/task/second-pass-record.ts';
+import type { Finding } from '#domain/findings/finding.ts';
+import type { PlanContext } from '#domain/task/planned.ts';
+import type { AuthorWork } from '#domain/task/second-pass-record.ts';
 import { asBlock } from './blocks.ts';
 import { FINDING_SUBJECT, FINDING_TEXTS, findingsBlock } from './findings.ts';
 import { claimParagraphs } from './items.ts';

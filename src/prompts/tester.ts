@@ -2,17 +2,17 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData, asPath, shortened } from '#base/values/text.ts';
-import { type Finding, isOpenFinding, isTriedAgain } from '#consensus/tasks/findings/finding.ts';
-import { readFollowUp } from '#consensus/tasks/goal/collect-items.ts';
-import type { Criterion, GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import { verdictWord } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
-import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { messagesTo, resultMessages } from '#consensus/tasks/task/user-messages.ts';
+import { type Finding, isOpenFinding, isTriedAgain } from '#domain/findings/finding.ts';
+import type { Criterion, GoalCheck } from '#domain/goal/goal.ts';
+import { verdictWord } from '#domain/goal/goal.ts';
+import { unbuiltParts } from '#domain/goal/verdict.ts';
+import { readFollowUp } from '#domain/item/collect.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { listRelatedItems } from '#domain/item/related.ts';
+import { markReverted } from '#domain/task/reverts.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { toJson } from '#domain/task/task-json.ts';
+import { messagesTo, resultMessages } from '#domain/task/user-messages.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
 import { ANSWERS_FIELD, FINDINGS_FIELD, findingsBlock } from './findings.ts';
 import { goalForItems } from './goal-text.ts';

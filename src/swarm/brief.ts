@@ -1,11 +1,11 @@
 import type { LogIndex } from '#base/values/ids.ts';
 import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { Reservation } from '#consensus/tasks/machine/state.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import { isForWorkers } from '#consensus/tasks/task/named-agent.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type StateCounts, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
+import type { ApplyResult, TaskMachine } from '#domain/machine/machine.ts';
+import type { Reservation } from '#domain/machine/state.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
+import { isForWorkers } from '#domain/task/named-agent.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type StateCounts, type TaskRecord } from '#domain/task/task.ts';
 
 /** Asks for everything that a hook or a session start needs, in one answer. */
 export interface BriefQuery {

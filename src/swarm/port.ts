@@ -1,14 +1,14 @@
 import type { TaskId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
-import type { AccountHold, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { Reservation, StoredRecord } from '#consensus/tasks/machine/state.ts';
-import type { QueueJson, QueueView } from '#consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { WorkerRole } from '#consensus/tasks/run/sharing.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { AccountHold, TaskCommand, TaskSpec } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { Reservation, StoredRecord } from '#domain/machine/state.ts';
+import type { QueueJson, QueueView } from '#domain/queue/queue-view.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { WorkerRole } from '#domain/run/sharing.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { SwarmGlance } from '#work/executors/port.ts';
 import type { Brief, BriefQuery } from './brief.ts';
 

@@ -1,6 +1,6 @@
 /** Works out what the recorded approvals and reviews of a task mean for its latest work. */
-import type { Approval, ApprovedWork, Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Approval, ApprovedWork, Hold, Review } from '#domain/task/evidence.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 
 export type DecidedTask = Pick<TaskJson, 'code' | 'commit' | 'evidence' | 'history' | 'merged' | 'state'>;
 

@@ -3,7 +3,7 @@
 import { ARCHIVE_DAYS, LARGE_ARCHIVE_BYTES, LARGE_ARCHIVE_DAYS } from '#base/limits/local.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { asPath, counted, megabytes } from '#base/values/text.ts';
-import type { ArchivedFiles } from '#consensus/tasks/task/worktree.ts';
+import type { ArchivedFiles } from '#domain/task/worktree.ts';
 
 const MAX_NAMED = 5;
 

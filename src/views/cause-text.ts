@@ -2,8 +2,8 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-import type { FailureCause } from '#consensus/tasks/task/cause.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { FailureCause } from '#domain/task/cause.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 
 type Explanation = Pick<FailureCause, 'problem' | 'remedy'>;
 

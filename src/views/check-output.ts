@@ -1,5 +1,5 @@
 /** The headings in the output of checks and reviews. Transcripts store only text, so it is written and read here alone. */
-import type { Review } from '#consensus/tasks/task/evidence.ts';
+import type { Review } from '#domain/task/evidence.ts';
 
 /** The lines of a transcript that precede each run of `verify` for the earlier tests. */
 export const ANNOUNCEMENTS = {

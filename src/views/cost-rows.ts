@@ -1,15 +1,7 @@
 /** Groups and sums model usage. */
 import { dayOf } from '#base/time/local-time.ts';
-import type { Spending } from '#consensus/tasks/run/spending.ts';
-import {
-  addUsage,
-  isNothing,
-  NO_USAGE,
-  tokensOf,
-  type Usage,
-  usdOf,
-  withUnpriced,
-} from '#consensus/tasks/task/usage.ts';
+import type { Spending } from '#domain/run/spending.ts';
+import { addUsage, isNothing, NO_USAGE, tokensOf, type Usage, usdOf, withUnpriced } from '#domain/task/usage.ts';
 
 /** The usage of one swarm. */
 export interface SwarmCosts {

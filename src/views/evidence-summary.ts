@@ -1,9 +1,9 @@
 /** Summarizes the evidence of many tasks, so that what they have in common is said once. */
 
 import { counted } from '#base/values/text.ts';
-import type { Review, TestCounts, Verification } from '#consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import type { Review, TestCounts, Verification } from '#domain/task/evidence.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { isInResult } from '#domain/task/user-messages.ts';
 import { currentReview } from './approvals.ts';
 import {
   type CheckedTask,

@@ -5,10 +5,10 @@
 
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, listText } from '#base/values/text.ts';
-import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
-import type { EarlierTests, Hold, Review, TestCounts, Verification } from '#consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { whyUngrantable } from '#domain/task/denial.ts';
+import type { EarlierTests, Hold, Review, TestCounts, Verification } from '#domain/task/evidence.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import {
   currentReview,
   type DecidedTask,

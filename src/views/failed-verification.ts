@@ -1,6 +1,6 @@
 /** A task that is parked because `verify` fails: what to suggest. */
-import type { Choice } from '#consensus/tasks/task/decision.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Choice } from '#domain/task/decision.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 
 const APPROVAL_EFFECT = 'only verifies again; a failure goes back to the agent';
 

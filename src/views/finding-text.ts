@@ -1,7 +1,7 @@
 /** How all surfaces word, group and order findings. */
 
 import { counted } from '#base/values/text.ts';
-import { bySeverity, type Finding, isGap, isOpenFinding, type Witness } from '#consensus/tasks/findings/finding.ts';
+import { bySeverity, type Finding, isGap, isOpenFinding, type Witness } from '#domain/findings/finding.ts';
 
 const KIND_NOUNS: Readonly<Record<Finding['kind'] | 'gap', string>> = {
   regression: 'regression',

@@ -1,12 +1,12 @@
 /** What a report says about the GitHub issues of a run: how they have changed, and how to close them. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { listAttempts } from '#consensus/tasks/issue/attempt.ts';
-import { findIssueRecord, type PastAttempt } from '#consensus/tasks/issue/record.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { listAttempts } from '#domain/item/issue-attempt.ts';
+import type { IssueReading } from '#domain/item/issue-reading.ts';
+import { findIssueRecord, type PastAttempt } from '#domain/item/issue-record.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 
 /** The `gh` commands that apply `verb` to the issues with these sources: one for each repository. */
 export function formatIssueCommands(

@@ -1,5 +1,5 @@
 /** What the surfaces say about a followed pull request. */
-import type { CheckState, CommentState, FollowItems, FollowStatus, Mergeability } from '#consensus/tasks/run/follow.ts';
+import type { CheckState, CommentState, FollowItems, FollowStatus, Mergeability } from '#domain/run/follow.ts';
 
 /** Follows a count, or the name of a check or comment. */
 export const ITEM_TEXTS: Readonly<Record<CheckState | CommentState, string>> = {

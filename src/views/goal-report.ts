@@ -1,10 +1,10 @@
 /** What the surfaces say about the goal of a run. Users and agents wrote the texts, so each surface escapes them. */
 
 import { oneLine, shortened } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { isPassing } from '#consensus/tasks/goal/goal.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { isPassing } from '#domain/goal/goal.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { isInResult } from '#domain/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
 import { countItems, isClaimed } from './item-report.ts';
 import { listResultFindings } from './removed-work.ts';

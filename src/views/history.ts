@@ -3,11 +3,11 @@
 import { plainLines } from '#base/shell/plain-text.ts';
 import { withoutMarkers } from '#base/values/markers.ts';
 import { counted, oneLine, shortened } from '#base/values/text.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
+import type { Finding } from '#domain/findings/finding.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import type { Diffstat } from '#domain/task/worktree.ts';
 import { costUsdOf } from './cost-rows.ts';
 import { listResultFindings } from './removed-work.ts';
 import type { RunTiming } from './timing.ts';

@@ -1,7 +1,7 @@
 /** How the surfaces word a hold on an account or on a worker. */
 
-import type { AccountHold } from '#consensus/tasks/commands/command.ts';
-import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
+import type { AccountHold } from '#domain/commands/command.ts';
+import { isAccountPause } from '#domain/machine/hold-code.ts';
 
 /** `claude-code@laptop is paused until 14:00: reason`. `timeText` formats a wall clock time in ms. The caller makes it safe to show. */
 export function holdText(

@@ -3,7 +3,7 @@
 import { momentOf } from '#base/time/local-time.ts';
 import { elapsed } from '#base/values/duration.ts';
 import { listText } from '#base/values/text.ts';
-import type { Incident } from '#consensus/tasks/run/run-record.ts';
+import type { Incident } from '#domain/run/run-record.ts';
 
 const HEADINGS: Readonly<Record<Incident['kind'], string>> = {
   outage: 'outages',

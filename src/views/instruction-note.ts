@@ -2,7 +2,7 @@
 
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { asPath, clip, listText } from '#base/values/text.ts';
-import type { Note } from '#consensus/tasks/task/note.ts';
+import type { Note } from '#domain/task/note.ts';
 
 const START = 'The work changes these instructions for agents: ';
 const WITHDRAWN = 'The work no longer changes instructions for agents.';

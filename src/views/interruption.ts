@@ -1,7 +1,7 @@
 /** How all surfaces say that a run is interrupted, and how it is resumed. */
 
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { countsText } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { countsText } from '#domain/task/task.ts';
 import { workCountsOf } from './run-result.ts';
 
 /** `id` may also be the key of the run. */

@@ -1,6 +1,6 @@
 /** What the surfaces say about where a GitHub issue stands. */
 
-import type { IssueNews, IssueStanding, PastAttempt } from '#consensus/tasks/issue/record.ts';
+import type { IssueNews, IssueStanding, PastAttempt } from '#domain/item/issue-record.ts';
 import { describeArrival } from './pending-reverts.ts';
 
 /** Why an issue is not ready, as a clause that follows its name. */

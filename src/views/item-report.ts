@@ -2,14 +2,14 @@
 
 import { present } from '#base/values/present.ts';
 import { listText, oneLine } from '#base/values/text.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import { isGap, isOpenFinding, listFindingItems } from '#consensus/tasks/findings/finding.ts';
-import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
-import { ACCEPTING_ANSWER, isLeftOut, needsNoWork, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { listMergedCommits, readUndividedReason } from '#consensus/tasks/task/division.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import type { Finding } from '#domain/findings/finding.ts';
+import { isGap, isOpenFinding, listFindingItems } from '#domain/findings/finding.ts';
+import { listMergedCommits, readUndividedReason } from '#domain/item/division.ts';
+import type { ItemCommit, ItemJson } from '#domain/item/item.ts';
+import { ACCEPTING_ANSWER, isLeftOut, needsNoWork, takesFollowUp } from '#domain/item/item.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { isInResult } from '#domain/task/user-messages.ts';
 import { findingRating } from './finding-text.ts';
 import { proofText } from './proof-text.ts';
 import { isTakenOut } from './removed-work.ts';

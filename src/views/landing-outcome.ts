@@ -1,8 +1,8 @@
 /** The outcome of a landing, as data. `landing-text.ts` turns it into lines and advice. */
 
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { ArchivedFiles } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { ArchivedFiles } from '#domain/task/worktree.ts';
 
 export type LandingOutcome = LandingFacts & ((Delivery & { readonly tally: Tally }) | Finding);
 

@@ -1,8 +1,8 @@
 /** The lines that describe the outcome of a landing, and the advice on what to run next. */
 
 import { shellWord } from '#base/values/shell-word.ts';
-import { isPassing } from '#consensus/tasks/goal/goal.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { isPassing } from '#domain/goal/goal.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { namesText } from './evidence-text.ts';
 import { DUE_TESTS } from './goal-report.ts';
 import type {

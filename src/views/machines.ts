@@ -1,7 +1,7 @@
 /** How all surfaces name the machines of a swarm and of a run. */
 
 import { otherMachine } from '#base/shell/machine-name.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 
 interface Placed {
   readonly machine?: string | undefined;

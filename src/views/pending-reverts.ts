@@ -1,7 +1,7 @@
 /** What the surfaces say about reverts that have not arrived. */
 
 import { listText } from '#base/values/text.ts';
-import type { PendingRevert, RunJson } from '#consensus/tasks/run/run.ts';
+import type { PendingRevert, RunJson } from '#domain/run/run.ts';
 
 /** What the user must do so that a revert arrives, as a clause. */
 export function describeArrival({ command, pullRequest }: PendingRevert): string {

@@ -1,7 +1,7 @@
 /** What the surfaces say about the tests of items. */
 
 import { asData, listText } from '#base/values/text.ts';
-import type { ItemJson, TestProof } from '#consensus/tasks/goal/item.ts';
+import type { ItemJson, TestProof } from '#domain/item/item.ts';
 
 /** The most tests or items that one line names. */
 const MAX_NAMED = 5;

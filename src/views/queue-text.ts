@@ -1,8 +1,8 @@
 /** How all surfaces name the phase of a task and the state of a merge queue. */
 import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
-import { noticeKind } from '#consensus/tasks/queue/queue-record.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { noticeKind } from '#domain/queue/queue-record.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
+import { countsText, type TaskJson } from '#domain/task/task.ts';
 import { isCompletedUnmet } from './goal-report.ts';
 
 /** The lists of a queue, in the order in which they are shown. */

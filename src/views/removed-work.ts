@@ -1,10 +1,10 @@
 /** Leaves the work that a backlog has taken out, or has not merged, out of its report. */
 
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { type Finding, listFindingItems } from '#consensus/tasks/findings/finding.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { type ItemJson, isLeftOut } from '#consensus/tasks/goal/item.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
+import { type Finding, listFindingItems } from '#domain/findings/finding.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { type ItemJson, isLeftOut } from '#domain/item/item.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { ReportedTask } from './report-row.ts';
 
 /** Whether the run has removed the work on an item, and nothing has replaced it. */

@@ -1,8 +1,8 @@
 /** An entry of a report's list, which each surface renders, and the tasks that it is made from. */
 
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { ItemCommit, ItemJson } from '#consensus/tasks/goal/item.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { ItemCommit, ItemJson } from '#domain/item/item.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 
 /** The fields of a task that a report reads. The board does not keep the others. */
 export type ReportedTask = Omit<TaskJson, 'hooks' | 'output'>;

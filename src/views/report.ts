@@ -1,12 +1,12 @@
 /** The lists of a run's report, in the order of all surfaces. Users and agents wrote the texts, so each surface escapes them. */
 
 import { counted, oneLine } from '#base/values/text.ts';
-import { collectFindings, findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { type Finding, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import type { GoalJson, PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { isInResult, resultMessages } from '#consensus/tasks/task/user-messages.ts';
+import { collectFindings, findingsOfTask } from '#domain/findings/collect.ts';
+import { type Finding, isOpenFinding } from '#domain/findings/finding.ts';
+import type { GoalJson, PlannedCriterion } from '#domain/goal/goal.ts';
+import { namesChangedFiles } from '#domain/queue/queue-record.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { isInResult, resultMessages } from '#domain/task/user-messages.ts';
 import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
 import { commandText } from './evidence-text.ts';
 import {

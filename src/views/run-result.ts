@@ -2,13 +2,13 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { counted, listText } from '#base/values/text.ts';
-import { type GoalJson, ROLES } from '#consensus/tasks/goal/goal.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { allCompleted } from '#consensus/tasks/run/completion.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { StateCounts, TaskJson } from '#consensus/tasks/task/task.ts';
-import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
-import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
+import { type GoalJson, ROLES } from '#domain/goal/goal.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { allCompleted } from '#domain/run/completion.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { StateCounts, TaskJson } from '#domain/task/task.ts';
+import { splitTaskId } from '#domain/task/task-id.ts';
+import type { RevertedTask } from '#domain/task/worktree.ts';
 import { describePendingReverts } from './pending-reverts.ts';
 
 const MAX_NAMED = 3;

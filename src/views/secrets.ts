@@ -1,4 +1,4 @@
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 
 /** Formats of API keys of model providers, code hosts, clouds and payment services, and of private keys. */
 const KEY =

@@ -1,7 +1,7 @@
 /** The rows about the tasks of a result, for the description of a pull request. Their texts are in the given markup. */
 
-import { isPartialFix, whyNotFixed } from '#consensus/tasks/issue/fixed.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { isPartialFix, whyNotFixed } from '#domain/item/fixed.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { summarizeEvidence } from './evidence-summary.ts';
 import { commandText, type EvidenceLine, evidenceLines, namesText, REVERTED } from './evidence-text.ts';
 import { messagedTasks } from './goal-report.ts';

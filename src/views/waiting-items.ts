@@ -1,9 +1,9 @@
 /** Why an item of a backlog cannot progress without the user, and the command that continues it. */
 
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { choicesOf, isHeldBack, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { choicesOf, isHeldBack, waitsForPerson } from '#domain/task/decision.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { resumeArguments } from './interruption.ts';
 import type { ReportedTask } from './report-row.ts';
 

@@ -7,7 +7,7 @@ import {
   tokenCountText,
   type Usage,
   withUnpriced,
-} from '#consensus/tasks/task/usage.ts';
+} from '#domain/task/usage.ts';
 import { costUsdOf } from './cost-rows.ts';
 
 /** A usage with its price. */

@@ -1,8 +1,8 @@
-import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
-import type { CriterionVerdict, GoalCheck, RunGoal } from '#consensus/tasks/goal/goal.ts';
-import type { ItemDivision, MergedPart } from '#consensus/tasks/task/division.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { RunFence, TaskFence } from '#domain/commands/command.ts';
+import type { QueueFence } from '#domain/commands/queue-command.ts';
+import type { CriterionVerdict, GoalCheck, RunGoal } from '#domain/goal/goal.ts';
+import type { ItemDivision, MergedPart } from '#domain/item/division.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf } from './driver.ts';
 import { attemptAsHelper } from './helper-attempt.ts';

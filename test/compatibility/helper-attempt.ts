@@ -1,5 +1,5 @@
-import type { CommandOf, TaskFence } from '#consensus/tasks/commands/command.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import type { CommandOf, TaskFence } from '#domain/commands/command.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#domain/task/task.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { eventually } from './driver.ts';
 

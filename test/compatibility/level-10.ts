@@ -1,5 +1,5 @@
-import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
+import type { RunFence, TaskFence } from '#domain/commands/command.ts';
+import type { GoalCheck } from '#domain/goal/goal.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
 import { attemptAsHelper } from './helper-attempt.ts';

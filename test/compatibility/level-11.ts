@@ -1,7 +1,7 @@
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
-import type { FindingReport } from '#consensus/tasks/findings/finding.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { TaskFence } from '#domain/commands/command.ts';
+import type { QueueFence } from '#domain/commands/queue-command.ts';
+import type { FindingReport } from '#domain/findings/finding.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
 import type { Swarm } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
 import { attemptAsHelper } from './helper-attempt.ts';

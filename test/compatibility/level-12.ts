@@ -1,8 +1,8 @@
-import type { QueueFence, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { FindingReport } from '#consensus/tasks/findings/finding.ts';
-import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import type { ItemDivision } from '#consensus/tasks/task/division.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { QueueFence, StackedWork } from '#domain/commands/queue-command.ts';
+import type { FindingReport } from '#domain/findings/finding.ts';
+import type { CriterionVerdict } from '#domain/goal/goal.ts';
+import type { ItemDivision } from '#domain/item/division.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
 import type { Swarm } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
 import { attemptAsHelper } from './helper-attempt.ts';

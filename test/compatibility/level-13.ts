@@ -1,5 +1,5 @@
 import { MAX_SPECIFICATION_CHARS } from '#base/limits/tasks.ts';
-import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
+import { NOT_PLANNED_SOURCE } from '#domain/item/issue-reading.ts';
 import type { Swarm } from '#index.ts';
 import { Backlog, FIRST, NO_PROPOSAL, RESULT } from './backlog-driver.ts';
 import { USAGE } from './driver.ts';

@@ -1,5 +1,5 @@
 import type { FullId } from '#base/values/ids.ts';
-import type { FindingReport } from '#consensus/tasks/findings/finding.ts';
+import type { FindingReport } from '#domain/findings/finding.ts';
 import type { Swarm } from '#index.ts';
 import { Backlog, NO_PROPOSAL } from './backlog-driver.ts';
 import { USAGE } from './driver.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RunFence, RunPlan } from '#consensus/tasks/commands/command.ts';
-import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
+import type { RunFence, RunPlan } from '#domain/commands/command.ts';
+import type { QueueFence } from '#domain/commands/queue-command.ts';
 import type { Swarm } from '#index.ts';
 import { claimTask, taskOf, USAGE, WEEK_MS } from './driver.ts';
 

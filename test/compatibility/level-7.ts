@@ -1,8 +1,8 @@
-import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { QueueFence, RequestedWork, RequestId } from '#consensus/tasks/commands/queue-command.ts';
-import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { RunFence, TaskFence } from '#domain/commands/command.ts';
+import type { QueueFence, RequestedWork, RequestId } from '#domain/commands/queue-command.ts';
+import type { CriterionVerdict } from '#domain/goal/goal.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
 import { attemptAsHelper } from './helper-attempt.ts';

@@ -1,5 +1,5 @@
-import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { RunFence, TaskFence } from '#domain/commands/command.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf } from './driver.ts';
 import { attemptAsHelper } from './helper-attempt.ts';

@@ -1,4 +1,4 @@
-import type { RunFence, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { RunFence, TaskFence } from '#domain/commands/command.ts';
 import type { Swarm, TaskCommand } from '#index.ts';
 import { claimTask, taskOf, USAGE } from './driver.ts';
 import { attemptAsHelper, HELPER } from './helper-attempt.ts';

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Entry } from '#base/protocol/state.ts';
 import { logIndex } from '#base/values/ids.ts';
-import { decodeEnvelope, encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { isDecided, isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { decodeEnvelope, encodeEnvelope } from '#domain/commands/codec.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
+import { isDecided, isInQueue } from '#domain/queue/queue-record.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import { releasesWith, unpack } from './recording.ts';
 import { replay } from './replay.ts';
 

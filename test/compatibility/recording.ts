@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { present } from '#base/values/present.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { markParked } from '#consensus/tasks/task/attempt-outcome.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { markParked } from '#domain/task/attempt-outcome.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'recordings');
 

@@ -1,7 +1,7 @@
 import type { Entry } from '#base/protocol/state.ts';
 import { findOfflineLog, ownerOf, readOfflineState, readSnapshot } from '#consensus/storage/offline-log.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import type { Answers } from '#index.ts';
 import { findDetail } from '#swarm/server/queries.ts';
 

@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stateOf } from '#base/state/state-layout.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import type { Answers, Swarm } from '#index.ts';
 import type { Invitation } from '#runs/machines/invite.ts';
 import type { GitHubModel } from '../support/forge/github-model.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { locateProject, stateOf } from '#base/state/state-layout.ts';
-import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
+import type { CheckedTask } from '#domain/queue/queue-view.ts';
 import { isUnedited } from '#runs/planning/plan-path.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { haveChecksPassed, takeOutcome } from '#work/merge-queue/passes.ts';

@@ -1,8 +1,8 @@
 /** Compiled by `npm run check`, and never run. The compiler reports each `@ts-expect-error` whose line it accepts. */
 import type { NodeId, TaskId } from '#base/values/ids.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { FoundTask } from '#runs/project/project.ts';
 import type { Run } from '#runs/project/run.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';

@@ -3,8 +3,7 @@ import { expect, test } from 'vitest';
 import { LEVEL_FILES, levelViolations } from '../support/architecture/levels.ts';
 import { readSource } from '../support/architecture/source.ts';
 
-const importing = (names: string, module: string): string =>
-  `import { ${names} } from '#consensus/tasks/${module}.ts';`;
+const importing = (names: string, module: string): string => `import { ${names} } from '#domain/${module}.ts';`;
 
 const LATEST = importing('LATEST_LEVEL', 'commands/level');
 const CONVERSION = importing('convertTask', 'old-records/convert');
@@ -23,7 +22,7 @@ test.each([
   },
   { why: 'a comparison with a number', path: 'swarm/a', text: 'machine.level >= 7;' },
   { why: 'a comparison of an answer', path: 'runs/a', text: '(await store.level()) < 7;' },
-  { why: 'a rule without a name', path: 'consensus/tasks/a', text: 'state.level < 7;', remedy: 'name a rule' },
+  { why: 'a rule without a name', path: 'domain/a', text: 'state.level < 7;', remedy: 'name a rule' },
   { why: 'an old record in a view', path: 'views/a', text: CONVERSION, remedy: "read today's fields" },
   { why: 'an old record in a prompt', path: 'prompts/a', text: CONVERSION, remedy: "read today's fields" },
 ])('rejects $why', ({ path, remedy = 'assume the latest level', text }) => {
@@ -33,7 +32,7 @@ test.each([
 test.each([
   {
     why: 'a rule in the state machine',
-    path: 'consensus/tasks/a',
+    path: 'domain/a',
     text: "import { applies } from './commands/level-rules.ts';",
   },
   {

@@ -143,6 +143,18 @@ describe('layers', () => {
       told: 'consensus/storage and consensus/transport are in the same layer',
     },
     {
+      why: 'the domain from the log',
+      from: 'src/consensus/etcd/a.ts',
+      target: 'src/domain/item/b.ts',
+      told: 'domain is above consensus/etcd',
+    },
+    {
+      why: 'the log from the domain',
+      from: 'src/domain/item/a.ts',
+      target: 'src/consensus/node/port.ts',
+      told: 'the domain does not depend on how it is replicated',
+    },
+    {
       why: 'another surface, but not its entry point',
       from: 'src/surfaces/cli/a.ts',
       target: 'src/surfaces/mcp/b.ts',
@@ -467,8 +479,8 @@ describe('pure layers', () => {
     { why: 'where it stands', text: 'import.meta.url;', told: ['import.meta'] },
     { why: 'the language of the machine', text: 'a.localeCompare(b);', told: ['.localeCompare'] },
   ])('may not name $why', ({ text, told }) => {
-    const expected = told.map((name) => `src/consensus/tasks/a.ts:1: ${name}: consensus/tasks/ is pure; pass it in`);
-    expect(violations(alone('src/consensus/tasks/a.ts', text))).toEqual(expected);
+    const expected = told.map((name) => `src/domain/a.ts:1: ${name}: domain/ is pure; pass it in`);
+    expect(violations(alone('src/domain/a.ts', text))).toEqual(expected);
   });
 
   test.each([
@@ -480,14 +492,14 @@ describe('pure layers', () => {
     { why: 'words in comments and strings', text: "// await Date\nconst a = 'Promise';" },
     { why: 'packages that only compute', text: "import { z } from 'zod';" },
   ])('may name $why', ({ text }) => {
-    expect(violations(alone('src/consensus/tasks/a.ts', text))).toEqual([]);
+    expect(violations(alone('src/domain/a.ts', text))).toEqual([]);
   });
 
   test('end where the world begins', () => {
     expect(violations(alone('src/consensus/node/a.ts', 'Date.now(); setTimeout(f);'))).toEqual([]);
   });
 
-  test.each(['base/values', 'base/protocol', 'consensus/raft', 'consensus/tasks'])('include %s', (folder) => {
+  test.each(['base/values', 'base/protocol', 'consensus/raft', 'domain'])('include %s', (folder) => {
     expect(violations(alone(`src/${folder}/a.ts`, 'Date;'))).toHaveLength(1);
   });
 });

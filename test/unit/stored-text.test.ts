@@ -2,14 +2,14 @@
 
 import { expect, test } from 'vitest';
 import { heldBackReason, sandboxObstacleIn } from '#base/errors/reasons.ts';
-import { excerptOf, isExcerpt } from '#consensus/tasks/goal/specification.ts';
-import { noteKind, parseCause, withCoverage } from '#consensus/tasks/old-records/texts.ts';
-import { baseFailureNotice, changedFilesNotice, noticeKind } from '#consensus/tasks/queue/queue-record.ts';
-import { isHeldBack } from '#consensus/tasks/task/decision.ts';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
-import { grantNote } from '#consensus/tasks/task/note.ts';
-import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
 import { denialNotice, isDenialNotice } from '#definitions/agents/final-message.ts';
+import { excerptOf, isExcerpt } from '#domain/goal/specification.ts';
+import { noteKind, parseCause, withCoverage } from '#domain/old-records/texts.ts';
+import { baseFailureNotice, changedFilesNotice, noticeKind } from '#domain/queue/queue-record.ts';
+import { isHeldBack } from '#domain/task/decision.ts';
+import type { Review } from '#domain/task/evidence.ts';
+import { grantNote } from '#domain/task/note.ts';
+import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#domain/task/submission-gate.ts';
 import { asBlock, hasBlock } from '#prompts/blocks.ts';
 import { REPORT, withMarkers } from '#prompts/feedback.ts';
 import { causeLines } from '#views/cause-text.ts';
@@ -22,7 +22,7 @@ import { countFixedFailures, fixedFailuresLine } from '#work/checks/failure-sign
 import { callLine, readCallLine } from '#work/executors/results/call-line.ts';
 import { unenforcedBudget } from '#work/executors/results/causes.ts';
 import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
-import { TASK } from '../support/tasks/ended-task.ts';
+import { TASK } from '../support/domain/ended-task.ts';
 
 const PARKED = { state: 'parked', code: 'NEEDS_APPROVAL', reason: 'other words' } as const;
 const holding = (kind: 'content' | 'review') => ({

@@ -2,8 +2,8 @@ import * as z from 'zod';
 import type { Standing } from '#base/protocol/state.ts';
 import { isId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { PRIORITIES, type Priority } from '#consensus/tasks/commands/command.ts';
-import { SANDBOX_MODES, type SandboxMode } from '#consensus/tasks/task/sandbox.ts';
+import { PRIORITIES, type Priority } from '#domain/commands/command.ts';
+import { SANDBOX_MODES, type SandboxMode } from '#domain/task/sandbox.ts';
 import { reportKeys } from './client-view.ts';
 import {
   type AgentHooks,

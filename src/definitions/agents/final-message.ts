@@ -3,7 +3,7 @@ import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_NOTE_CHARS, MAX_STATEMENT_CHARS
 import { discardedIn } from '#base/shell/output.ts';
 import { present } from '#base/values/present.ts';
 import { keptItems, shortened } from '#base/values/text.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
 
 export interface FinalMessage {
   /** Absent if the message does not end with a marker. `COMMIT:` or `TESTS:` alone means done. */

@@ -3,9 +3,9 @@
 import { basename } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { addedPaths, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import { addedPaths, sandboxSpecOf } from '#domain/task/sandbox.ts';
 import type { YamlEntries, YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';

@@ -1,6 +1,6 @@
 /** The keys that choose how work is judged besides `verify`: waivers, the test report, and the reviewer. */
-import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { ReviewSpec } from '#domain/task/evidence.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { CHECK_KEYS, type CheckKey, type Fields, KEYS, pickFields, STEP_KEYS, type StepKey } from './fields.ts';
 import { WAIVER } from './value-types.ts';
 

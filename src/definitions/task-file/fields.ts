@@ -1,7 +1,7 @@
 /** The sets of keys that follow from their declarations, and the types of their values. */
 import { SwarmError } from '#base/errors/errors.ts';
-import { toWrittenHistory } from '#consensus/tasks/task/history-key.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { toWrittenHistory } from '#domain/task/history-key.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { EXECUTION } from './execution-keys.ts';
 import { GOAL } from './goal-keys.ts';
 import type { Key, Surface } from './key.ts';

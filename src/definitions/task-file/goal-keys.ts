@@ -10,8 +10,8 @@ import {
 } from '#base/limits/tasks.ts';
 import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
-import type { AgentChoice, PlannedCriterion, TaskRole, WrittenCriterion } from '#consensus/tasks/goal/goal.ts';
-import { hasLargeSpecification } from '#consensus/tasks/goal/specification.ts';
+import type { AgentChoice, PlannedCriterion, TaskRole, WrittenCriterion } from '#domain/goal/goal.ts';
+import { hasLargeSpecification } from '#domain/goal/specification.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import * as agentTypes from './agent-value-types.ts';
 import { findItemErrors, ITEM_SCHEMA, readItem } from './item-key.ts';

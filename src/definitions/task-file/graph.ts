@@ -1,5 +1,5 @@
 /** Checks the ids and dependencies of a plan. */
-import { reportedCycles } from '#consensus/tasks/task/cycles.ts';
+import { reportedCycles } from '#domain/task/cycles.ts';
 import { firstUse, type Positions, type Problem, quoted, suggestion, whileFew } from './problems.ts';
 import type { PlacedTask } from './read-task.ts';
 import { reject } from './values.ts';

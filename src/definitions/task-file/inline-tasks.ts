@@ -5,7 +5,7 @@ import { MAX_TASK_FILE_DEPTH } from '#base/limits/task-files.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import { newId } from '#base/shell/random-id.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import type { Place } from '../agents/diagnostic.ts';
 import type { YamlValue } from '../agents/yaml.ts';
 import type { TaskInput } from './admit.ts';

@@ -4,8 +4,8 @@ import { MAX_CRITERIA, MAX_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { quoted } from '#base/values/words.ts';
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import type { ItemOutcome, PlannedItem } from '#consensus/tasks/goal/item.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
+import type { ItemOutcome, PlannedItem } from '#domain/item/item.ts';
 import type { YamlEntries, YamlValue } from '../agents/yaml.ts';
 import type { Problem } from './problems.ts';
 import * as types from './value-types.ts';

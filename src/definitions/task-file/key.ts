@@ -1,6 +1,6 @@
 /** The columns of a row in `keys.ts`. */
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import type { Form, ValueType } from './value-types.ts';
 
 export type Surface =

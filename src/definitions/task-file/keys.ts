@@ -16,9 +16,9 @@ import {
   MAX_MERGE_BATCH,
   MAX_USAGE,
 } from '#base/limits/tasks.ts';
-import { PRIORITIES } from '#consensus/tasks/commands/command.ts';
-import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
-import { SANDBOX_MODES } from '#consensus/tasks/task/sandbox.ts';
+import { PRIORITIES } from '#domain/commands/command.ts';
+import type { ReviewSpec } from '#domain/task/evidence.ts';
+import { SANDBOX_MODES } from '#domain/task/sandbox.ts';
 import * as agentTypes from './agent-value-types.ts';
 import { EXECUTION } from './execution-keys.ts';
 import type { Keys } from './key.ts';

@@ -1,5 +1,5 @@
 /** Parses `raft-manager.yaml`. */
-import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
+import { TOP_DIRECTORY } from '#domain/task/directory.ts';
 import { pickFields, WORKTREE_KEYS } from './fields.ts';
 import { describe, refuse } from './problems.ts';
 import { PLAN_KEYS, PROJECT_KEYS, type ProjectKeys } from './project-keys.ts';

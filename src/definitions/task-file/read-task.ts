@@ -2,7 +2,7 @@
 
 import { MAX_ENV_VARIABLES, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import type { YamlEntries, YamlValue } from '../agents/yaml.ts';
 import { overlay, type TaskWorktreeKeys, worktreeStepsOf } from './checks.ts';
 import {

@@ -1,6 +1,6 @@
 /** Declares the keys that choose a reviewer. The tester and the planner of a goal take theirs from these. */
 
-import { REVIEW_CONDITIONS } from '#consensus/tasks/task/evidence.ts';
+import { REVIEW_CONDITIONS } from '#domain/task/evidence.ts';
 import * as agentTypes from './agent-value-types.ts';
 import type { Keys } from './key.ts';
 import * as types from './value-types.ts';

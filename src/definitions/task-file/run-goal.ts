@@ -1,7 +1,7 @@
 /** Combines the keys of `goal-keys.ts` into the goal of a run. */
 import { present } from '#base/values/present.ts';
-import { type AgentChoice, hasItems, type RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { isContainedIn } from '#consensus/tasks/goal/specification.ts';
+import { type AgentChoice, hasItems, type RunGoal } from '#domain/goal/goal.ts';
+import { isContainedIn } from '#domain/goal/specification.ts';
 import type { Fields } from './fields.ts';
 import type { GOAL } from './goal-keys.ts';
 

@@ -1,8 +1,8 @@
 /** The schemas with which the API, the board and MCP check keys of the task file. */
 import * as z from 'zod';
 import { SwarmError } from '#base/errors/errors.ts';
-import { REVIEW_CONDITIONS } from '#consensus/tasks/task/evidence.ts';
-import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
+import { REVIEW_CONDITIONS } from '#domain/task/evidence.ts';
+import { isSandboxHost, MAX_SANDBOX_HOSTS, SANDBOX_HOST_RULE } from '#domain/task/sandbox.ts';
 import { type Fields, fieldOf, KEYS, type KeyName, type KeyOf, keysOf, type Written } from './fields.ts';
 import { valueAt } from './inline-tasks.ts';
 import type { Surface } from './key.ts';

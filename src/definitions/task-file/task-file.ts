@@ -1,9 +1,9 @@
 import { MAX_TASK_FILE_BYTES, MAX_TASK_FILE_DEPTH } from '#base/limits/task-files.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { readSourceFile } from '#base/shell/text-file.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { worktreeSpec } from '#consensus/tasks/task/directory.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { worktreeSpec } from '#domain/task/directory.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { placesIn } from '../agents/diagnostic.ts';
 import { withoutCrLineEnds } from '../agents/line-ends.ts';
 import { readYaml } from '../agents/yaml.ts';

@@ -17,8 +17,8 @@ import {
 } from '#base/limits/tasks.ts';
 import { parseDuration } from '#base/values/duration.ts';
 import { ID_PATTERN, isId } from '#base/values/ids.ts';
-import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
-import { parseDirectory } from '#consensus/tasks/task/directory.ts';
+import { normalisePattern } from '#domain/machine/glob.ts';
+import { parseDirectory } from '#domain/task/directory.ts';
 import {
   isSandboxHost,
   MAX_SANDBOX_HOSTS,
@@ -26,8 +26,8 @@ import {
   SANDBOX_HOST_RULE,
   SANDBOX_PATH,
   SANDBOX_PATH_RULE,
-} from '#consensus/tasks/task/sandbox.ts';
-import { microsOf, usdOf } from '#consensus/tasks/task/usage.ts';
+} from '#domain/task/sandbox.ts';
+import { microsOf, usdOf } from '#domain/task/usage.ts';
 import type { YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { mayBeSet } from '../hooks/environment.ts';
 import { parseFileSize } from './file-size.ts';

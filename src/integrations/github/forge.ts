@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import type { Mergeability } from '#consensus/tasks/run/follow.ts';
+import type { Mergeability } from '#domain/run/follow.ts';
 import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
 import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
 import { permissionOf } from '../import/github-access.ts';

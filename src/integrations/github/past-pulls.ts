@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { externalError } from '#base/errors/errors.ts';
-import type { PastPullFacts } from '#consensus/tasks/issue/record.ts';
+import type { PastPullFacts } from '#domain/item/issue-record.ts';
 import { isProposalBranch } from '#work/git/place.ts';
 import type { Comment } from '../forge.ts';
 import { ACTOR, type Authored, actorSchema, type Permissions } from '../import/github-access.ts';

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { hasCode, type SwarmError } from '#base/errors/errors.ts';
 import { tolerate } from '#base/time/request-retry.ts';
-import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
-import { isFinished, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { submissionStatus } from '#domain/task/submission-gate.ts';
+import { isFinished, type TaskDetail, type TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import { taskBranch } from '#work/git/place.ts';

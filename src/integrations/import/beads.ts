@@ -1,8 +1,8 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { clip, oneLine } from '#base/values/text.ts';
-import type { Priority } from '#consensus/tasks/commands/command.ts';
 import { type Problem, quoted } from '#definitions/task-file/problems.ts';
+import type { Priority } from '#domain/commands/command.ts';
 import { type Issue, readExport } from './beads-export.ts';
 import { BeadsGraph } from './beads-graph.ts';
 import type { CustomStatuses } from './beads-statuses.ts';

@@ -1,7 +1,7 @@
 import { basename, dirname, extname } from 'node:path';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
-import { LIST_INSTRUCTIONS } from '#consensus/tasks/task/task-list.ts';
 import { type Problem, quoted } from '#definitions/task-file/problems.ts';
+import { LIST_INSTRUCTIONS } from '#domain/task/task-list.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { type Box, flatten, isClosed } from './checklist.ts';
 import { dependenciesOf } from './checklist-dependencies.ts';

@@ -1,5 +1,5 @@
 import { messageOf } from '#base/errors/errors.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { rekeyedItems } from './own-tasks.ts';
 import { keyIn, openKeys, type ParsedSource } from './source.ts';
 import type { Source } from './sources.ts';

@@ -1,5 +1,5 @@
 /** Finds the tasks that earlier imports made of the items of a source. */
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { type Item, keyIn, openKeys, type ParsedSource } from './source.ts';
 
 /** The fields of an existing task that an import needs. */

@@ -1,10 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
-import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
-import { microsOf } from '#consensus/tasks/task/usage.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   type CheckKey,
   EXECUTION_KEYS,
@@ -17,6 +12,11 @@ import {
   type StepKey,
   type TaskKey,
 } from '#definitions/task-file/fields.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { submissionStatus } from '#domain/task/submission-gate.ts';
+import { isFinished, type TaskDetail } from '#domain/task/task.ts';
+import { microsOf } from '#domain/task/usage.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { ambiguousItems, type KnownTask, ownTasks, tasksFrom, workOf } from './own-tasks.ts';
 import { hashOf, type Item, idFrom, openKeys, type ParsedSource, type SkippedItem, sourceOf } from './source.ts';
 import { checkItems } from './validate.ts';

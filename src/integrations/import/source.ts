@@ -3,9 +3,9 @@ import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { isId } from '#base/values/ids.ts';
-import type { Priority } from '#consensus/tasks/commands/command.ts';
 import { placesIn } from '#definitions/agents/diagnostic.ts';
 import type { Problem } from '#definitions/task-file/problems.ts';
+import type { Priority } from '#domain/commands/command.ts';
 
 /** The items of a source, grouped by state. */
 export interface ParsedSource {

@@ -2,7 +2,6 @@ import { Document, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml';
 import { invariant } from '#base/errors/errors.ts';
 import { MAX_TASK_FILE_BYTES } from '#base/limits/task-files.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
 import {
@@ -15,6 +14,7 @@ import {
 import { quoted } from '#definitions/task-file/problems.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { tasksFrom } from './own-tasks.ts';
 import { type ImportPlan, type KnownWork, planImport } from './plan.ts';
 import { type ParsedSource, problemsError } from './source.ts';

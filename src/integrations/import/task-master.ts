@@ -2,10 +2,10 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_DEPENDENCIES, MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { shortened } from '#base/values/text.ts';
-import type { Priority } from '#consensus/tasks/commands/command.ts';
-import { LIST_INSTRUCTIONS } from '#consensus/tasks/task/task-list.ts';
 import { placesIn } from '#definitions/agents/diagnostic.ts';
 import { type Problem, quoted, whileFew } from '#definitions/task-file/problems.ts';
+import type { Priority } from '#domain/commands/command.ts';
+import { LIST_INSTRUCTIONS } from '#domain/task/task-list.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';
 import { type JsonNode, memberOf } from './json-tree.ts';
 import {

@@ -2,8 +2,8 @@
 
 import { MAX_IMPORT_DEPENDENCIES } from '#base/limits/imports.ts';
 import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_TASKS_PER_SUBMISSION, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
-import { type Cycle, type Graph, reportedCycles } from '#consensus/tasks/task/cycles.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
+import { type Cycle, type Graph, reportedCycles } from '#domain/task/cycles.ts';
 import { excessMessage, type Item, type LocatedProblem, type ParsedSource, problemsError, sourceOf } from './source.ts';
 
 /**

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { externalError, orElse, SwarmError } from '#base/errors/errors.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { runGh } from './gh.ts';
 import { fetchIssues, type Issue, isReopenedAfter, nodesOf } from './github-issues.ts';
 import { findRepository, type Repository } from './github-repository.ts';

@@ -1,6 +1,6 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { realPathOf } from '#base/shell/files.ts';
-import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { mayMean } from '#domain/machine/glob.ts';
 import type { ReservationNotice } from '#swarm/brief.ts';
 import { type ClientIdentity, expectRunning, withClient } from '#swarm/client/client.ts';
 import { askForReservations, reservationsIn } from '#swarm/client/reservations.ts';

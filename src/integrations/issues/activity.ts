@@ -1,7 +1,7 @@
 /** Reads what people have done to issues, as far as it can be news. */
 
 import { sha256Of } from '#base/shell/digest.ts';
-import type { IssueActivity } from '#consensus/tasks/issue/mark.ts';
+import type { IssueActivity } from '#domain/item/issue-mark.ts';
 import type { SelectedIssues } from '../import/github.ts';
 import { fetchIssues, type Issue, nodesOf } from '../import/github-issues.ts';
 import { sourceOfIssue } from '../import/github-repository.ts';

@@ -7,13 +7,8 @@ import type { Millis } from '#base/values/ids.ts';
 import { type IssueName, parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { listText, shortened } from '#base/values/text.ts';
-import {
-  describeClosing,
-  type IssueChange,
-  type IssueReading,
-  REJECTED_CLAUSE,
-} from '#consensus/tasks/goal/issue-reading.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { describeClosing, type IssueChange, type IssueReading, REJECTED_CLAUSE } from '#domain/item/issue-reading.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import { type IssueSection, isSection, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { Permissions } from '../import/github-access.ts';
 import { fetchIssues, type Issue } from '../import/github-issues.ts';

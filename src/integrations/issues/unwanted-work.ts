@@ -1,6 +1,6 @@
 /** Decides whose work is no longer wanted after issues were closed. Pure. */
 
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 
 interface Duplicate {
   readonly as: 'duplicate';

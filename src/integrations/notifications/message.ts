@@ -1,9 +1,9 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
-import type { AccountHold } from '#consensus/tasks/commands/command.ts';
-import { BASE_FAILS } from '#consensus/tasks/queue/queue-record.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunState } from '#consensus/tasks/run/run.ts';
+import type { AccountHold } from '#domain/commands/command.ts';
+import { BASE_FAILS } from '#domain/queue/queue-record.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import type { RunState } from '#domain/run/run.ts';
 import { holdWords } from '#swarm/client/account-holds.ts';
 
 /** How the host of a run exited. `failed`: with an error, which is the summary. */

@@ -1,9 +1,9 @@
 import { messageOf } from '#base/errors/errors.ts';
 import { ShutdownDeadline } from '#base/time/service-retry.ts';
-import type { AccountHold } from '#consensus/tasks/commands/command.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { AccountHold } from '#domain/commands/command.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { followSummary, isFollowSettled } from '#views/follow.ts';
 import type { FilterSource } from '#work/checks/held/filter.ts';
 import { messageFor, type Notification, type RunEnd } from './message.ts';

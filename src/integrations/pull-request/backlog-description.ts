@@ -3,8 +3,8 @@
 import { MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { counted, shortened } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { isFixedItem } from '#domain/item/fixed.ts';
 import { type DescribedPull, writeItemMessage } from '#views/closing/item-message.ts';
 import { type ClosedBacklog, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';

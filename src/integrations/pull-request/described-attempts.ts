@@ -1,6 +1,6 @@
 /** Reads from the description of a pull request what its run has done with each issue, for a clone that lacks the run. */
 
-import type { IssueAttempt, IssueOutcome } from '#consensus/tasks/issue/attempt.ts';
+import type { IssueAttempt, IssueOutcome } from '#domain/item/issue-attempt.ts';
 import { sourceOf } from '../import/source.ts';
 import { splitDescription } from './description.ts';
 

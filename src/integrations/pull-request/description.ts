@@ -3,10 +3,10 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { counted, shortened } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { namesChangedFiles } from '#consensus/tasks/queue/queue-record.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { costText, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { namesChangedFiles } from '#domain/queue/queue-record.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { costText, type Usage } from '#domain/task/usage.ts';
 import type { DescribedPull } from '#views/closing/item-message.ts';
 import { goalHeadline, goalTitle } from '#views/goal-report.ts';
 import type { Markup } from '#views/markup.ts';

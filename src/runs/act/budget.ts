@@ -1,7 +1,7 @@
 /** Changes a budget, and continues the tasks that were parked for a limit which the user has since removed. */
 import { ifCode } from '#base/errors/errors.ts';
-import { limitsOfRun } from '#consensus/tasks/run/run.ts';
-import { hardByDefault, isBound, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { limitsOfRun } from '#domain/run/run.ts';
+import { hardByDefault, isBound, type UsageLimits } from '#domain/task/usage.ts';
 import type { Run } from '../project/run.ts';
 
 /** Changes the budget of a run, or that of the tasks outside runs, and returns the new one. */

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { hostOf, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { archiveRun, releaseRun } from '../host/clean-up.ts';
 import { keepRunCosts } from '../inspect/costs.ts';

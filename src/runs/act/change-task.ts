@@ -1,10 +1,10 @@
 /** Executes a command on a task, whether or not its swarm is running. */
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';
 import type { FoundTask } from '../project/project.ts';

@@ -3,10 +3,10 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { locateProject, type SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
+import type { TaskFence, TaskSpec } from '#domain/commands/command.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import { isJoined } from '#swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';

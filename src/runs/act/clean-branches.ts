@@ -1,9 +1,9 @@
 /** Removes the worktrees and branches that the runs of a project no longer need. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { isSettled, type TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
 import { commitOf, taskBranch } from '#work/git/place.ts';
 import { type Cleaned, type CleanOptions, cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';

@@ -1,15 +1,15 @@
 /** Applies a user's decision to a task, wherever its run is. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskVersion } from '#consensus/tasks/commands/command.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { whyOutdated } from '#consensus/tasks/task/version.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskVersion } from '#domain/commands/command.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { type Choice, choicesOf, commandFor, type Decision, waitsForPerson } from '#domain/task/decision.ts';
+import { whyUngrantable } from '#domain/task/denial.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
+import { whyOutdated } from '#domain/task/version.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import type { UserDecisions } from '../host/start.ts';
 import { sendDecisions } from '../host/start.ts';
 import type { FoundTask } from '../project/project.ts';

@@ -1,7 +1,7 @@
 /** Removes a run from the history. */
 import { existsSync } from 'node:fs';
 import { ifCode, SwarmError } from '#base/errors/errors.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { removeRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { removeArchives } from '#work/worktree/files/archive.ts';

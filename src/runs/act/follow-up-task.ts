@@ -3,10 +3,10 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { clip, withoutMiddle } from '#base/values/text.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { withoutRevert } from '#consensus/tasks/task/reverts.ts';
-import { isFinished, isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { withoutRevert } from '#domain/task/reverts.ts';
+import { isFinished, isPrompt, type TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 
 /**
  * How much a follow-up quotes of the earlier prompt, and of the earlier result. The limit also bounds the prompt in a

@@ -2,14 +2,14 @@
 
 import { hasCode, ifCode, invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { formatAnswerSource, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import { findItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { formatAnswerSource, takesFollowUp } from '#domain/item/item.ts';
+import { findItemPull } from '#domain/item/pulls.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
+import { TOP_DIRECTORY } from '#domain/task/directory.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { secretWarning } from '#views/secrets.ts';

@@ -2,9 +2,9 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { wholeGoal } from '#domain/goal/specification.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { readIssueChanges } from '#integrations/issues/changes.ts';
 import { removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { describeReading } from '#views/fixed-issues.ts';

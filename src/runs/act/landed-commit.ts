@@ -1,7 +1,7 @@
 /** Which commit a landing has delivered, and what the log knows about the verification of exactly that commit. */
 
 import { present } from '#base/values/present.ts';
-import type { Verification } from '#consensus/tasks/task/evidence.ts';
+import type { Verification } from '#domain/task/evidence.ts';
 import { hasCommits, tipOf } from '#work/git/branches.ts';
 import { gitAt } from '#work/git/place.ts';
 import type { Project } from '../project/project.ts';

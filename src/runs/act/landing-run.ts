@@ -2,8 +2,8 @@
 
 import { hasCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { budgetedUsage, hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
-import { limitsLeft, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { budgetedUsage, hasEnded, limitsOfRun, type RunJson } from '#domain/run/run.ts';
+import { limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import { UNATTENDED } from '../host/detach.ts';

@@ -1,6 +1,6 @@
 /** Renews and releases the leases of workers outside the swarm. Hooks load this file, so it imports no schemas. */
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { TaskFence } from '#domain/commands/command.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 

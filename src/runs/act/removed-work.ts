@@ -1,7 +1,7 @@
 /** Finds the work on an unmet item that the result does not have. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { isNeeded, listNeededCommits } from '#consensus/tasks/goal/item-needs.ts';
+import { isNeeded, listNeededCommits } from '#domain/item/needs.ts';
 import { commitOf, type RunPlace, taskBranch } from '#work/git/place.ts';
 import { fetchObjects } from '#work/git/remote-refs.ts';
 import { findWork } from '#work/worktree/diff/task-work.ts';

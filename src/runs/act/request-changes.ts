@@ -3,9 +3,9 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS, MAX_UNDELIVERED_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskVersion } from '#consensus/tasks/commands/command.ts';
-import { choicesOf, isHeldBack, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskVersion } from '#domain/commands/command.ts';
+import { choicesOf, isHeldBack, waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import { type LineComment, lineCommentText } from '#views/line-comments.ts';
 import type { Project } from '../project/project.ts';

@@ -2,11 +2,11 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { findPendingRevert, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
-import { isPrompt, PROMPT_WORK, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { findPendingRevert, hasEnded, type RunJson } from '#domain/run/run.ts';
+import { markReverted } from '#domain/task/reverts.ts';
+import { isPrompt, PROMPT_WORK, type TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { describeArrival } from '#views/pending-reverts.ts';
 import { commitOf } from '#work/git/place.ts';

@@ -2,15 +2,15 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { listIssueSources } from '#base/values/issue-source.ts';
-import { collectItems, listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
-import { type ItemCommit, type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import { listKeptCommits, undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
-import { isGroundwork, isNeeded, withDependents } from '#consensus/tasks/goal/item-needs.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
-import { isRevert } from '#consensus/tasks/task/reverts.ts';
-import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, qualifiedId } from '#consensus/tasks/task/task-id.ts';
-import type { RevertedTask } from '#consensus/tasks/task/worktree.ts';
+import { collectItems, listSharingItems } from '#domain/item/collect.ts';
+import { listKeptCommits, undoesMergedWork } from '#domain/item/delivery.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
+import { type ItemCommit, type ItemJson, takesFollowUp } from '#domain/item/item.ts';
+import { isGroundwork, isNeeded, withDependents } from '#domain/item/needs.ts';
+import { isRevert } from '#domain/task/reverts.ts';
+import { isFinished, type TaskJson } from '#domain/task/task.ts';
+import { bareId, qualifiedId } from '#domain/task/task-id.ts';
+import type { RevertedTask } from '#domain/task/worktree.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { whyNoCommit } from '#views/item-report.ts';
 import type { FoundItem } from '../project/items.ts';

@@ -2,12 +2,12 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { listRevertedItemIds, markReverted, revertSourceOf, withoutRevert } from '#consensus/tasks/task/reverts.ts';
-import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
-import { isFinished, isPrompt, isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { listRevertedItemIds, markReverted, revertSourceOf, withoutRevert } from '#domain/task/reverts.ts';
+import { sandboxSpecOf } from '#domain/task/sandbox.ts';
+import { isFinished, isPrompt, isSettled, type TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { configuresAgent } from '#work/executors/variables.ts';
 import type { RevertTarget } from './revert-target.ts';
 import { alreadyReverted } from './revert-target.ts';

@@ -1,8 +1,8 @@
 /** Adds the task that reverts a merged one, and waits for its merge. */
 
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { isSettled, type TaskDetail, type TaskJson } from '#consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { isSettled, type TaskDetail, type TaskJson } from '#domain/task/task.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { formatIssueCommands } from '#views/fixed-issues.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { requestName } from '#views/request-name.ts';

@@ -2,11 +2,11 @@
 
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import type { BareId } from '#base/values/ids.ts';
-import { type Choice, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { isParkedFor } from '#consensus/tasks/task/denial.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
-import { versionOf, whyOutdated } from '#consensus/tasks/task/version.ts';
+import { type Choice, type Decision, dependentsOf, waitsForPerson } from '#domain/task/decision.ts';
+import { isParkedFor } from '#domain/task/denial.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
+import { qualifiedId } from '#domain/task/task-id.ts';
+import { versionOf, whyOutdated } from '#domain/task/version.ts';
 import { ifUnanswered } from '#swarm/client/lost-quorum.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
 import { findWork, type ShownWork } from '#work/worktree/diff/task-work.ts';

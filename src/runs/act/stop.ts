@@ -1,6 +1,6 @@
 /** Interrupts runs from outside their hosts, as Ctrl-C does, so that they can be resumed. */
 import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { runFolders, standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { hostOf, keyOfRun, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { stopBackgroundSwarm } from '#swarm/hosting/background-swarm.ts';

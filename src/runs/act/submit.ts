@@ -1,7 +1,7 @@
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
 import { openTasks } from '#definitions/task-file/source.ts';
+import { splitTaskId } from '#domain/task/task-id.ts';
 import type { Project } from '../project/project.ts';
 import type { Run } from '../project/run.ts';
 import { type AddRequest, type AddResult, checkWithoutLog, isInline } from '../submit/add.ts';

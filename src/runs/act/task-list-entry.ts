@@ -6,9 +6,9 @@ import { randomUUID } from 'node:crypto';
 import { ifCode } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { NO_TASK_NOW } from '#base/time/request-retry.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { ABANDONED, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
-import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { ABANDONED, submissionStatus } from '#domain/task/submission-gate.ts';
+import { isFinished, type TaskDetail } from '#domain/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { TaskList, TaskListEntry } from '#swarm/data-dir/claude-task-list.ts';
 

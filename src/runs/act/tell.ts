@@ -1,11 +1,11 @@
 /** Sends a user's message to the agent of a task, and says when the agent receives it. */
 import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
-import type { CommandOf } from '#consensus/tasks/commands/command.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import type { MessageDelivery } from '#consensus/tasks/task/note.ts';
-import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
-import { renameTask } from '#consensus/tasks/task/task-id.ts';
+import type { CommandOf } from '#domain/commands/command.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import type { MessageDelivery } from '#domain/task/note.ts';
+import { isFinished, type TaskDetail } from '#domain/task/task.ts';
+import { renameTask } from '#domain/task/task-id.ts';
 import { idSeenFrom } from '#swarm/client/run-view.ts';
 import { recordOf } from '#swarm/client/task-requests.ts';
 import type { Project, TaskLookup } from '../project/project.ts';

@@ -1,7 +1,6 @@
 /** The value of every setting that new work would get, and where it comes from. */
 
 import { ifBadInput } from '#base/errors/errors.ts';
-import { ROLES } from '#consensus/tasks/goal/goal.ts';
 import { admitTasks } from '#definitions/task-file/admit.ts';
 import { overlay } from '#definitions/task-file/checks.ts';
 import { KEYS, writeKeys } from '#definitions/task-file/fields.ts';
@@ -12,6 +11,7 @@ import {
   wantsPullRequest,
 } from '#definitions/task-file/project-keys.ts';
 import { openTasks } from '#definitions/task-file/source.ts';
+import { ROLES } from '#domain/goal/goal.ts';
 import { withoutSecret } from '#views/secrets.ts';
 import type { RunContext } from '../record/context.ts';
 import { detectClient } from './detect/client.ts';

@@ -1,9 +1,9 @@
 /** Chooses the executor of a plan when the user names none. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { type BootstrapOptions, workforceFrom } from '#swarm/hosting/bootstrap.ts';
 import type { RunContext } from '../record/context.ts';
 import type { DetectedSetting } from './detect/choice.ts';

@@ -6,12 +6,12 @@ import { ifBadInput, isBadInput, orElse, SwarmError } from '#base/errors/errors.
 import { sha256Of } from '#base/shell/digest.ts';
 import { workingTreesAround } from '#base/state/state-layout.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { HookSource, TrustVerdict } from '#definitions/hooks/trust.ts';
 import { EXECUTION_KEYS, pickFields } from '#definitions/task-file/fields.ts';
 import type { ProjectContent } from '#definitions/task-file/project-file.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { isInsideTask } from '../record/own-work.ts';
 
 export interface ProjectFile extends ProjectContent, HookSource {

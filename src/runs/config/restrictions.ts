@@ -3,10 +3,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { ROLES, type RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
-import { addedPaths } from '#consensus/tasks/task/sandbox.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
 import { checkSpecOf, loosensSetupInputs } from '#definitions/task-file/checks.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
@@ -18,6 +14,10 @@ import {
   wantsPullRequest,
 } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent, lostCriteria, shortenedKey } from '#definitions/task-file/run-goal.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { ROLES, type RunGoal } from '#domain/goal/goal.ts';
+import { TOP_DIRECTORY } from '#domain/task/directory.ts';
+import { addedPaths } from '#domain/task/sandbox.ts';
 import { requestName } from '#views/request-name.ts';
 import type { RunSettings } from '../record/settings.ts';
 

@@ -3,9 +3,9 @@
 import { invariant } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { type Finding, note, wrong } from '#swarm/health/doctor-instance.ts';
 import { causeText } from '#views/cause-text.ts';
 import { NO_SWARM } from '#work/attempt/reviewer/consultation.ts';

@@ -2,11 +2,11 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { Decision } from '#consensus/tasks/task/decision.ts';
-import { isPrompt, type TaskJson } from '#consensus/tasks/task/task.ts';
-import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import type { Decision } from '#domain/task/decision.ts';
+import { isPrompt, type TaskJson } from '#domain/task/task.ts';
+import type { UsageLimits } from '#domain/task/usage.ts';
 import { readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import type { Overview, Swarm } from '#swarm/port.ts';
 import { landCommand } from '#views/landing-text.ts';

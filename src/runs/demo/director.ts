@@ -1,6 +1,6 @@
 /** Makes the incidents of the demo happen in every run, by reacting to the log instead of to a clock. */
 
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 import { NO_LEADERSHIP, observeLeader } from '../read/leadership.ts';
 import type { RunEvent } from '../record/events.ts';

@@ -1,6 +1,6 @@
 /** The items of a followed pull request, and the comments that answer their questions. */
 
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import type { Comment } from '#integrations/forge.ts';
 import { repositoryAt } from '#integrations/import/github-repository.ts';
 import { listNamedItems } from '#integrations/issues/references.ts';

@@ -1,7 +1,7 @@
 /** What happens to the branches of a pull request that is no longer open. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
 import { commitOf, isAncestor, type RunPlace } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, pushRefs } from '#work/git/remote-refs.ts';

@@ -1,6 +1,6 @@
 /** Follows a pull request in a process that outlives its caller. */
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { detach, reportFailure, reportStart } from '../host/detached-process.ts';
 import type { NamedRun } from '../project/run.ts';
 import { Catalog } from '../read/catalog.ts';

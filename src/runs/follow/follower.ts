@@ -3,8 +3,8 @@
 import { hasCode, hasKind, ifSwarmError, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
 import { NO_TRIES } from '../record/follow-journal.ts';
 import { fetchPullBase, fetchPullBranch } from '../result/pull-branch.ts';

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import type { FollowRecord, FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowRecord, FollowStatus } from '#domain/run/follow.ts';
 import { followNeedsUser } from '#views/follow.ts';
 import { withStore } from '../act/ended-store.ts';
 import type { NamedRun } from '../project/run.ts';

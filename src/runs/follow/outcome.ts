@@ -1,7 +1,7 @@
 /** What a task of a repair run means for the items that it was sent. Pure. */
 
-import { hasEnded, type RunState } from '#consensus/tasks/run/run.ts';
-import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { hasEnded, type RunState } from '#domain/run/run.ts';
+import { isSettled, type TaskJson } from '#domain/task/task.ts';
 import type { Reply } from '#integrations/forge.ts';
 import type { TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
 import type { RoundItem } from '../record/follow-journal.ts';

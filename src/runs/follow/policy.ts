@@ -1,6 +1,6 @@
 /** Decides what a pull request needs, from one reading of it and the journal. Pure. */
 
-import type { CheckState, CommentState } from '#consensus/tasks/run/follow.ts';
+import type { CheckState, CommentState } from '#domain/run/follow.ts';
 import type { Author, Check, Comment, PullRequestState } from '#integrations/forge.ts';
 import { asksNothing, botName } from '#integrations/remarks.ts';
 import { buildRevision, CONFLICT_KEY, checkKey, type Journal } from '../record/follow-journal.ts';

@@ -2,7 +2,7 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { asPath, counted, firstItems, shortened } from '#base/values/text.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import type { Comment, Thread } from '#integrations/forge.ts';
 import { asBlock, splitBlocks } from '#prompts/blocks.ts';
 import { nameOf } from './status.ts';

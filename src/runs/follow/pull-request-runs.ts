@@ -1,7 +1,7 @@
 /** The runs whose work is in one pull request. */
 
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { historyNameOf } from '../inspect/transcript.ts';
 import { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';

@@ -2,10 +2,10 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { CI_SOURCE, FEEDBACK_SOURCE } from '#consensus/tasks/run/follow.ts';
 import { DEFAULT_CHECKS, WAIVER_KEYS, withChecks } from '#definitions/task-file/checks.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { CI_SOURCE, FEEDBACK_SOURCE } from '#domain/run/follow.ts';
 import type { Comment, FailureReport, Forge, Location, PullRequestState } from '#integrations/forge.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { isMergedInto } from '#work/git/place.ts';

@@ -9,7 +9,7 @@ import {
   type FollowItem,
   type FollowItems,
   type FollowStatus,
-} from '#consensus/tasks/run/follow.ts';
+} from '#domain/run/follow.ts';
 import type { Comment, PullRequestState } from '#integrations/forge.ts';
 import type { Assessment } from './policy.ts';
 

@@ -1,8 +1,8 @@
 /** Updates the pull requests of the items of earlier nights that conflict with their base, and that no one follows. */
 
 import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
-import { budgetedUsage, hasEnded, limitsOfRun } from '#consensus/tasks/run/run.ts';
-import { exhaustion, limitsLeft } from '#consensus/tasks/task/usage.ts';
+import { budgetedUsage, hasEnded, limitsOfRun } from '#domain/run/run.ts';
+import { exhaustion, limitsLeft } from '#domain/task/usage.ts';
 import { forgeFor, ownPullsIn } from '#integrations/forges.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { isItemBranch } from '#work/git/place.ts';

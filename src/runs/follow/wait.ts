@@ -2,7 +2,7 @@
 import { invariant } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import { hostOf, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { Project } from '../project/project.ts';
 import type { RunContext } from '../record/context.ts';

@@ -1,7 +1,7 @@
 /** How a run passes from its tasks to its landing. */
 
 import { hasCode, ifCode } from '#base/errors/errors.ts';
-import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import type { RunFence } from '#domain/commands/command.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { RunEnding } from '../land/landing-outcome.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';

@@ -1,8 +1,8 @@
 /** Hosts a run in a process that outlives its caller. */
 
 import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { Decision } from '#consensus/tasks/task/decision.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { Decision } from '#domain/task/decision.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';

@@ -2,8 +2,8 @@
 
 import * as z from 'zod';
 import { oneLine } from '#base/values/text.ts';
-import { type DigestRow, MAX_DIGEST_ROWS } from '#consensus/tasks/goal/digest.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { type DigestRow, MAX_DIGEST_ROWS } from '#domain/goal/digest.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import { digestMessage } from '#prompts/digest.ts';
 import { fingerprintOf, type Remark, TOPICS } from '#views/closing/remarks.ts';
 import { objectSchema } from '#work/executors/results/agent-result.ts';

@@ -2,10 +2,10 @@
 
 import { ifCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { isCheck } from '#consensus/tasks/goal/round.ts';
-import { canProgress } from '#consensus/tasks/run/completion.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isCheck } from '#domain/goal/round.ts';
+import { canProgress } from '#domain/run/completion.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { hasFewFindings, listRemarks } from '#views/closing/remarks.ts';
 import type { RunStore } from '../read/run-store.ts';

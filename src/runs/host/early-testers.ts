@@ -3,7 +3,7 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { type Clock, pause } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { listEarlyAreas } from '#consensus/tasks/goal/early-start.ts';
+import { listEarlyAreas } from '#domain/goal/early-start.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
 import { type CheckAccess, planTesters } from './goal-checker.ts';

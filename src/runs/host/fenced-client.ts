@@ -1,8 +1,8 @@
 /** The client of a host, whose commands have no effect once another host has its run. */
 
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
-import type { RunFence, TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { HOST_COMMANDS, whyFenced } from '#consensus/tasks/run/host-fence.ts';
+import type { RunFence, TaskCommand } from '#domain/commands/command.ts';
+import { HOST_COMMANDS, whyFenced } from '#domain/run/host-fence.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';
 

@@ -1,17 +1,17 @@
-/** The part of a run's host that has the goal checked. The log does the rest: see `tasks/goal/`. */
+/** The part of a run's host that has the goal checked. The log does the rest: see `domain/goal/`. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
-import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { dueCheck, listDueRemovals, listNotPlanned } from '#consensus/tasks/goal/due-steps.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { NOT_PLANNED_SOURCE } from '#consensus/tasks/goal/issue-reading.ts';
-import { checkRounds } from '#consensus/tasks/goal/round.ts';
-import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
-import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
+import type { RunFence, TaskSpec } from '#domain/commands/command.ts';
+import { dueCheck, listDueRemovals, listNotPlanned } from '#domain/goal/due-steps.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import { checkRounds } from '#domain/goal/round.ts';
+import { narrowGoal } from '#domain/goal/scope.ts';
+import { wholeGoal } from '#domain/goal/specification.ts';
+import { NOT_PLANNED_SOURCE } from '#domain/item/issue-reading.ts';
+import { pullRequestOf, type RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId, unusedId } from '#domain/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';

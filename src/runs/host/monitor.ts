@@ -1,12 +1,12 @@
 import { hasCode } from '#base/errors/errors.ts';
 import { type Clock, pause, wallTimeOf } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
-import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import { isPastCoder } from '#consensus/tasks/goal/early-start.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import { type BudgetedTask, type BudgetStage, canProgressAt, isActive } from '#consensus/tasks/run/completion.ts';
-import { isMerging, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunFence } from '#domain/commands/command.ts';
+import { isPastCoder } from '#domain/goal/early-start.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
+import { type BudgetedTask, type BudgetStage, canProgressAt, isActive } from '#domain/run/completion.ts';
+import { isMerging, type TaskJson } from '#domain/task/task.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Notice } from '#swarm/port.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { mkdirSync, renameSync, rmSync } from '#base/shell/files.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { loadRoster, newClusterId } from '#swarm/data-dir/roster.ts';
 import { runFolderOf } from '#swarm/data-dir/run-folder.ts';

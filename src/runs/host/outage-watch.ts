@@ -4,8 +4,8 @@ import { isOutageReason, sandboxObstacleIn, WAITING_FOR_AGENT, WAITING_FOR_TURN 
 import type { Clock } from '#base/time/clock.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { isActive } from '#consensus/tasks/run/completion.ts';
-import { isMerging, isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { isActive } from '#domain/run/completion.ts';
+import { isMerging, isSettled, type TaskJson } from '#domain/task/task.ts';
 import type { RunEvent } from '../record/events.ts';
 
 interface OutageWatchOptions {

@@ -2,12 +2,12 @@
 
 import type { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { CommandFields, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { IssueReading } from '#consensus/tasks/goal/issue-reading.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { Sharing } from '#consensus/tasks/run/sharing.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { CommandFields, RunFence, TaskSpec } from '#domain/commands/command.ts';
+import type { IssueReading } from '#domain/item/issue-reading.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { Sharing } from '#domain/run/sharing.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { QuotedBacklog } from '#integrations/issues/changes.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';

@@ -2,10 +2,10 @@
 
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
-import { isActive } from '#consensus/tasks/run/completion.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { isActive } from '#domain/run/completion.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#domain/task/task.ts';
+import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import type { RunEnd } from '#integrations/notifications/message.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { costUsdOf } from '#views/cost-rows.ts';

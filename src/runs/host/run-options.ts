@@ -1,7 +1,7 @@
 /** What a caller passes to the host of a run. */
 
 import type { Clock } from '#base/time/clock.ts';
-import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { UsageLimits } from '#domain/task/usage.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { BaseTrial } from '../planning/base-trial.ts';
 import type { RunListener } from '../record/events.ts';

@@ -2,8 +2,8 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { type Clock, every } from '#base/time/clock.ts';
-import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import { hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
+import type { RunFence } from '#domain/commands/command.ts';
+import { hostLeaseMs } from '#domain/run/sharing.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 
 const RENEWALS_PER_LEASE = 3;

@@ -3,8 +3,8 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { MAX_RECORD_WRITES } from '#base/limits/tasks.ts';
 import { stateAround } from '#base/state/user-folder.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
-import { READINESS_NAMESPACE } from '#consensus/tasks/run/succession.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
+import { READINESS_NAMESPACE } from '#domain/run/succession.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { Readiness } from './night-check.ts';

@@ -3,11 +3,11 @@
 import { hasCode, ifSwarmError, invariant, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { type OutageWaitOptions, waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandOf, RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isFinal } from '#consensus/tasks/run/completion.ts';
-import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
-import { hardByDefault, limitsOf, type Usage, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { CommandOf, RunFence, TaskSpec } from '#domain/commands/command.ts';
+import { isFinal } from '#domain/run/completion.ts';
+import { choicesOf, commandFor, type Decisions, waitsForPerson } from '#domain/task/decision.ts';
+import { submissionStatus } from '#domain/task/submission-gate.ts';
+import { hardByDefault, limitsOf, type Usage, type UsageLimits } from '#domain/task/usage.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import type { ExecuteOptions } from '#swarm/port.ts';

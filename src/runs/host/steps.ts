@@ -1,9 +1,9 @@
 /** The steps that the state machine of a host asks for. `tenure.ts` and `return.ts` implement them. */
 
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { RunFence } from '#consensus/tasks/commands/command.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunFence } from '#domain/commands/command.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { LandingEnd, LandingReport } from './port.ts';
 import type { RunReport } from './report.ts';
 

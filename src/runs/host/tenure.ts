@@ -4,8 +4,8 @@ import { hasCode, ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts
 import { whenAborted } from '#base/time/abortable-wait.ts';
 import type { OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import type { RunFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
+import type { RunFence, TaskSpec } from '#domain/commands/command.ts';
+import { hasEnded } from '#domain/run/run.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore, type RunStore } from '../read/run-store.ts';

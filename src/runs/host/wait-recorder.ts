@@ -1,9 +1,9 @@
 /** Writes to a run's timeline what its host learns from the log, which keeps no times of phases. */
 import { isOutageReason } from '#base/errors/reasons.ts';
 import { type Activity, openTimeline } from '#base/state/timeline.ts';
-import type { AccountHold } from '#consensus/tasks/commands/command.ts';
-import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
-import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import type { AccountHold } from '#domain/commands/command.ts';
+import { isAccountPause } from '#domain/machine/hold-code.ts';
+import { isSettled, type TaskJson } from '#domain/task/task.ts';
 import type { RunEvent, RunListener } from '../record/events.ts';
 import { recordLoad } from './load-recorder.ts';
 

@@ -1,12 +1,12 @@
 /** Warns when an import repeats work that another run has done or is doing. Each run has its own tasks. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { whyNotFixed } from '#consensus/tasks/issue/fixed.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
-import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { whyNotFixed } from '#domain/item/fixed.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { markReverted } from '#domain/task/reverts.ts';
+import { isFinished, type TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { SubmitContext } from '../submit/submit-target.ts';

@@ -1,10 +1,10 @@
 /** Decides when the items of completed tasks are marked as done at their source. */
 
-import { whyNotFixed } from '#consensus/tasks/issue/fixed.ts';
-import { canProgress } from '#consensus/tasks/run/completion.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { whyNotFixed } from '#domain/item/fixed.ts';
+import { canProgress } from '#domain/run/completion.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { type FollowResult, ItemMarking } from '#integrations/import/marking.ts';
 import type { ParsedSource } from '#integrations/import/source.ts';
 import { keyIn, openKeys } from '#integrations/import/source.ts';

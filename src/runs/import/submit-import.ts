@@ -2,10 +2,6 @@
 
 import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { TOP_DIRECTORY, worktreeSpec } from '#consensus/tasks/task/directory.ts';
-import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { overlay, replaceKeys, withChecks, worktreeStepsOf } from '#definitions/task-file/checks.ts';
 import {
   CHECK_KEYS,
@@ -17,6 +13,10 @@ import {
   taskDefaults,
 } from '#definitions/task-file/fields.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { TOP_DIRECTORY, worktreeSpec } from '#domain/task/directory.ts';
+import { isFinished, type TaskJson } from '#domain/task/task.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { applyImport, planForSwarm, pruneTasks } from '#integrations/import/apply.ts';
 import {
   type FileImport,

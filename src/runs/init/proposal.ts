@@ -1,9 +1,9 @@
 /** Asks the planner for the checks of a project. Nothing that it proposes runs here. */
 
 import * as z from 'zod';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import { INIT_RULES, initMessage, MAX_ITEMS, MAX_TEXT_CHARS } from '#prompts/init.ts';
 import { TEXT_FORMAT } from '#prompts/planner.ts';
 import { findAnswer } from '#work/attempt/goal/planner-answer.ts';

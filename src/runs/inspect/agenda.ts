@@ -1,9 +1,9 @@
 /** What is going on in a project, and what waits for the user. */
 
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { Finding } from '#domain/findings/finding.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { isUp } from '#swarm/data-dir/discovery.ts';
 import { listResultFindings } from '#views/removed-work.ts';
 import type { Project } from '../project/project.ts';

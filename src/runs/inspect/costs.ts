@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { type Spending, spendingOfSwarm } from '#consensus/tasks/run/spending.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { type Spending, spendingOfSwarm } from '#domain/run/spending.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { swarmFolders } from '#swarm/data-dir/discovery.ts';
 import { readPlanningCosts } from '#swarm/data-dir/planning-costs.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';

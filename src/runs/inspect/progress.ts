@@ -1,9 +1,9 @@
 /** Turns the changes of a run into events that report each state once. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { withVersion } from '#consensus/tasks/task/version.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { withVersion } from '#domain/task/version.ts';
 import type { Notice } from '#swarm/port.ts';
 import type { NamedRun, Run } from '../project/run.ts';
 import type { RunChange } from '../read/watch.ts';

@@ -1,9 +1,9 @@
 /** Finds the changes of a task or an item in the repository of its run. */
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
-import { listSharingItems } from '#consensus/tasks/goal/collect-items.ts';
-import { isHeldBack } from '#consensus/tasks/task/decision.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import { listSharingItems } from '#domain/item/collect.ts';
+import { isHeldBack } from '#domain/task/decision.ts';
+import { qualifiedId } from '#domain/task/task-id.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { whyNoCommit } from '#views/item-report.ts';

@@ -1,7 +1,7 @@
 /** Reads the transcript of a task. No swarm needs to be running. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
+import type { AttemptJson, TaskDetail, TaskJson, TaskState } from '#domain/task/task.ts';
 import { readTranscriptFile, type TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
 import { historyName, TranscriptFolder } from '#swarm/data-dir/transcript-folder.ts';
 import { lastVerifyOutput } from '#views/check-output.ts';

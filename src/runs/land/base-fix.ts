@@ -1,7 +1,7 @@
 /** Brings a fix that the user has committed into a run whose base fails `setup` or `verify`. */
 
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { canProgress } from '#consensus/tasks/run/completion.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { canProgress } from '#domain/run/completion.ts';
 import { isAncestor } from '#work/git/place.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';

@@ -1,13 +1,13 @@
 /** Follows what the maintainer does with the work that a run has landed or proposed while it still had more to deliver. */
 
 import { present } from '#base/values/present.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { isGone, listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
-import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
-import { pullRequestOf } from '#consensus/tasks/run/run.ts';
-import type { TargetReading } from '#consensus/tasks/run/run-result.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isGone, listKeptCommits } from '#domain/item/delivery.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { withFates } from '#domain/item/later-outcomes.ts';
+import { pullRequestOf } from '#domain/run/run.ts';
+import type { TargetReading } from '#domain/run/run-result.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import { ownPullRequest, type ProposedWork, type Recipient, readProposedWork } from '../result/proposed-work.ts';
 import { readResultWork } from '../result/result-work.ts';

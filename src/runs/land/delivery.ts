@@ -2,13 +2,13 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { validNotices } from '#consensus/tasks/queue/queue-record.ts';
-import { isFinal } from '#consensus/tasks/run/completion.ts';
-import { hasEnded as hasRunEnded, pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { LandedPart, RunResult } from '#consensus/tasks/run/run-result.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { hasWorkToLand, isAtRest } from '#domain/goal/scope.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { validNotices } from '#domain/queue/queue-record.ts';
+import { isFinal } from '#domain/run/completion.ts';
+import { hasEnded as hasRunEnded, pullRequestOf, type RunJson } from '#domain/run/run.ts';
+import type { LandedPart, RunResult } from '#domain/run/run-result.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
 import { goalDoubt } from '#views/landing-text.ts';
 import { countReverted, setupLines } from '#views/run-result.ts';

@@ -1,15 +1,9 @@
 /** Gives the result of a backlog the history with which it is delivered. The caller holds the merge queue. */
 
 import { isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
-import { listFoldedWork } from '#consensus/tasks/goal/folded-work.ts';
-import {
-  type BacklogWork,
-  type Fold,
-  listUnlandedCommits,
-  planFolds,
-  type WorkCommit,
-} from '#consensus/tasks/goal/folds.ts';
-import { hasEnded, pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
+import { listFoldedWork } from '#domain/item/folded-work.ts';
+import { type BacklogWork, type Fold, listUnlandedCommits, planFolds, type WorkCommit } from '#domain/item/folds.ts';
+import { hasEnded, pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import { namesText } from '#views/evidence-text.ts';
 import type { LogEntry } from '#work/worktree/record/task-commits.ts';
 import { type FoldOrder, foldCommits, listUndelivered } from '#work/worktree/result/fold.ts';

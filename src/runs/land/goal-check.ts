@@ -1,6 +1,6 @@
 /** Warns a user who lands work whose goal is in doubt. */
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { goalDoubt } from '#views/landing-text.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { ReadContext } from '../record/context.ts';

@@ -2,7 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import type { Delivery, PullChange } from '#views/landing-outcome.ts';
 import { isMergedInto } from '#work/git/place.ts';

@@ -1,8 +1,8 @@
 /** Copies groups of a result's commits onto their target and verifies them. The caller holds the merge queue. */
 
 import { listText } from '#base/values/text.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { namesSharedService } from '#work/attempt/worker/tester-turns.ts';
 import { mergeBase } from '#work/git/place.ts';

@@ -2,7 +2,7 @@
 
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
-import { isInHistory } from '#consensus/tasks/task/division.ts';
+import { isInHistory } from '#domain/item/division.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
 import { requestName } from '#views/request-name.ts';
 import { taskBranch } from '#work/git/place.ts';

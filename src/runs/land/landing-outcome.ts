@@ -1,8 +1,8 @@
 /** Converts the outcome of a landing into what the log records and what reports contain. */
 
 import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { RunResult } from '#consensus/tasks/run/run-result.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { RunResult } from '#domain/run/run-result.ts';
 import type { LandingActor, LandingFacts, LandingOutcome, Refusal } from '#views/landing-outcome.ts';
 import { itemProposalError, landingError, landingLines } from '#views/landing-text.ts';
 import { resultBranch } from '#work/git/place.ts';

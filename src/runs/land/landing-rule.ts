@@ -1,8 +1,8 @@
 /** The rules for what may land. They use no git, so that the simulator can run them. */
 
-import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { NO_DAMAGE } from '#domain/goal/damage.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
 import type { RunEnding } from './landing-outcome.ts';
 

@@ -2,7 +2,7 @@
 
 import { availableParallelism } from 'node:os';
 import { hasCode, hasExternalCode, isTransient, messageOf } from '#base/errors/errors.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import {
   type Blocker,

@@ -2,12 +2,12 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { asPath, firstItems } from '#base/values/text.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import { latestCheck } from '#consensus/tasks/goal/round.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import { latestCheck } from '#domain/goal/round.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { unusedId } from '#domain/task/task-id.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { lockFilesLast } from '#work/worktree/conflicts/lock-tools.ts';

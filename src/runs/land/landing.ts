@@ -2,10 +2,10 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { hasWorkToLand, isAtRest } from '#consensus/tasks/goal/scope.ts';
-import { isFinal } from '#consensus/tasks/run/completion.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { hasWorkToLand, isAtRest } from '#domain/goal/scope.ts';
+import { isFinal } from '#domain/run/completion.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { settingsOf } from '../record/settings.ts';

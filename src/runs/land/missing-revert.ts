@@ -3,10 +3,10 @@
  * first run, and of any follow-up that started before the revert, still has that work.
  */
 
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { isRevert, markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { isRevert, markReverted, revertedAmong } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { qualifiedId, splitTaskId } from '#domain/task/task-id.ts';
 import type { Refusal } from '#views/landing-outcome.ts';
 import { isDelivered } from '#views/run-result.ts';
 import type { RunPlace } from '#work/git/place.ts';

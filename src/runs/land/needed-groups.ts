@@ -1,8 +1,8 @@
 /** Finds the smallest sets of work groups that pass `verify` without the others, with few runs of it. */
 
 import { listText } from '#base/values/text.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import type { Rewrite } from '#domain/commands/queue-command.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
 import type { WorkGroup } from './work-groups.ts';
 
 /** The verified copies of a group's commits that its pull request lacks, or why there are none. */

@@ -1,7 +1,7 @@
 /** Delivers the result of a run as a new pull request, or as further commits of an open one. */
 
-import { undoesMergedWork } from '#consensus/tasks/goal/item-delivery.ts';
-import { pullRequestOf } from '#consensus/tasks/run/run.ts';
+import { undoesMergedWork } from '#domain/item/delivery.ts';
+import { pullRequestOf } from '#domain/run/run.ts';
 import type { Addition, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { resultBranch } from '#work/git/place.ts';

@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
 import { type OwnPulls, ownPullsIn } from '#integrations/forges.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';

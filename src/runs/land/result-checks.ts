@@ -1,9 +1,9 @@
 /** Verifies a candidate for the head with every check of the run. The caller holds the merge queue. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { privatePrefix } from '#work/git/place.ts';
 import { transplant } from '#work/worktree/result/transplant.ts';
 import type { ResultWork } from '../result/result-work.ts';

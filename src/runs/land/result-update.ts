@@ -1,7 +1,7 @@
 /** Brings the result of a run up to date with its target, and moves the target. The caller holds the merge queue. */
 
 import { invariant } from '#base/errors/errors.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { type Blocker, isMismatch, type Refusal } from '#views/landing-outcome.ts';
 import { currentBranch } from '#work/git/branches.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';

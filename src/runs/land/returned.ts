@@ -1,6 +1,6 @@
 /** The landing of a machine that returns to a run which has stopped or ended under another host. */
 
-import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { hasEnded } from '#domain/run/run.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunListener } from '../record/events.ts';

@@ -4,13 +4,13 @@
  */
 
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { withoutRevert } from '#consensus/tasks/task/reverts.ts';
-import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { withRunChecks } from '#definitions/task-file/checks.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { withoutRevert } from '#domain/task/reverts.ts';
+import { sandboxSpecOf } from '#domain/task/sandbox.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { createWorkforce } from '#work/executors/registry.ts';
 import type { RunContext } from '../record/context.ts';

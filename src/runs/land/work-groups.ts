@@ -1,16 +1,16 @@
 /** Divides the commits of a result into the groups that cannot be told apart, and decides which are to be proposed. Pure. */
 
-import { listParts } from '#consensus/tasks/goal/folds.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { listKeptCommits } from '#consensus/tasks/goal/item-delivery.ts';
-import { isGroundwork, isNeeded } from '#consensus/tasks/goal/item-needs.ts';
-import { isFixedItem } from '#consensus/tasks/issue/fixed.ts';
-import type { PastPullFacts } from '#consensus/tasks/issue/record.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import type { MergedPart } from '#consensus/tasks/task/division.ts';
-import { isRevert, listRevertedItemIds, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { listKeptCommits } from '#domain/item/delivery.ts';
+import type { MergedPart } from '#domain/item/division.ts';
+import { isFixedItem } from '#domain/item/fixed.ts';
+import { listParts } from '#domain/item/folds.ts';
+import type { PastPullFacts } from '#domain/item/issue-record.ts';
+import { isGroundwork, isNeeded } from '#domain/item/needs.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
+import { isRevert, listRevertedItemIds, revertSourceOf } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 
 /** Commits that go into one pull request. */
 export interface WorkGroup {

@@ -2,11 +2,11 @@ import { ifBadInput, ifSwarmError, isTransient, orElse } from '#base/errors/erro
 import { pause } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { followJson, hasEnded } from '#consensus/tasks/run/run.ts';
-import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
-import { isSuccessionKnown } from '#consensus/tasks/run/succession.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { followJson, hasEnded } from '#domain/run/run.ts';
+import type { RunRecord } from '#domain/run/run-record.ts';
+import { isSuccessionKnown } from '#domain/run/succession.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { clearRun, closeRun, readRunOrder } from '#swarm/data-dir/run-folder.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';

@@ -2,8 +2,8 @@
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { keepAwake } from '#base/shell/keep-awake.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { RunRecord } from '#domain/run/run-record.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { RunSettings } from '../record/settings.ts';
 

@@ -3,9 +3,9 @@
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { pause } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
-import { type Candidate, type Succession, successionOf } from '#consensus/tasks/run/succession.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { RunRecord } from '#domain/run/run-record.ts';
+import { type Candidate, type Succession, successionOf } from '#domain/run/succession.ts';
 import type { InstancePlugin, PluginHost } from '#swarm/server/instance-plugin.ts';
 
 /**

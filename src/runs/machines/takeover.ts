@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { Succession } from '#consensus/tasks/run/succession.ts';
+import type { Succession } from '#domain/run/succession.ts';
 import { readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { whyStepsUnconfined } from '#work/sandbox/unconfined-steps.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';

@@ -6,9 +6,9 @@ import { MAX_ITEMS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import { ITEM_OUTCOMES, needsNoWork } from '#consensus/tasks/goal/item.ts';
 import { quoted } from '#definitions/task-file/problems.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
+import { ITEM_OUTCOMES, needsNoWork } from '#domain/item/item.ts';
 import { CANNOT_ASK } from '#prompts/planner.ts';
 import { describeCriterion, formatRow } from '#views/report.ts';
 import {

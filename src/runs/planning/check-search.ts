@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPerTask } from '#consensus/tasks/queue/check-key.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPerTask } from '#domain/queue/check-key.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { recordVerifyTime } from '#work/checks/verify-time.ts';
 import { haveChecksPassed, leaveOutcome } from '#work/merge-queue/passes.ts';
 import type { CheckedRepository } from '#work/worktree/checkout/check.ts';

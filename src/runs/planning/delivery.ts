@@ -1,5 +1,5 @@
 /** Whether the work for a goal will reach the user's branch. */
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
 import { currentBranch } from '#work/git/branches.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { PlannedRun } from '../prepare/plan.ts';

@@ -10,11 +10,6 @@ import { whenAborted } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
-import { hasItems } from '#consensus/tasks/goal/goal.ts';
-import { wholeGoal } from '#consensus/tasks/goal/specification.ts';
-import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
-import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { type ExecutorName, isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
@@ -30,6 +25,11 @@ import {
 } from '#definitions/task-file/project-keys.ts';
 import { lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { hasItems } from '#domain/goal/goal.ts';
+import { wholeGoal } from '#domain/goal/specification.ts';
+import { TOP_DIRECTORY } from '#domain/task/directory.ts';
+import type { SandboxMode } from '#domain/task/sandbox.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import {
   PLANNING_RULES,
   planningMessage,

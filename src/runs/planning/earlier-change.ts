@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { withoutMiddle } from '#base/values/text.ts';
-import type { IssueAttempt } from '#consensus/tasks/issue/attempt.ts';
+import type { IssueAttempt } from '#domain/item/issue-attempt.ts';
 import { type ReadRuleSources, readRestrictions } from '#work/attempt/read-restrictions.ts';
 import { commitOf, gitAt } from '#work/git/place.ts';
 

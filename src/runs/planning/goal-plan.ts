@@ -1,10 +1,10 @@
 /** The request for a plan, and the task file that results from it. */
 import type { Readable } from 'node:stream';
 import type { Millis } from '#base/values/ids.ts';
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Fields, KeyOf } from '#definitions/task-file/fields.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { PlannedTask } from './planned-task.ts';
 

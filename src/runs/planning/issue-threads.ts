@@ -1,7 +1,7 @@
 /** Collects what has been said about issues: on GitHub, on our pull requests, and by earlier attempts. */
 
 import { listText } from '#base/values/text.ts';
-import type { PastAttempt } from '#consensus/tasks/issue/record.ts';
+import type { PastAttempt } from '#domain/item/issue-record.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import { type Issue, nodesOf, PAGE_SIZE } from '#integrations/import/github-issues.ts';
 import { listShownComments, listTrustedComments, type TrustRules } from '#integrations/import/github-trust.ts';

@@ -5,8 +5,8 @@ import { MAX_BACKLOG_BYTES, MAX_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/
 import { KIB } from '#base/limits/units.ts';
 import { present } from '#base/values/present.ts';
 import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
 import { nodesOf } from '#integrations/import/github-issues.ts';

@@ -3,9 +3,9 @@
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { present } from '#base/values/present.ts';
-import type { CheckCommands, CommandChange, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { replaceCommands } from '#consensus/tasks/run/settle-checks.ts';
 import { readTaskText, yamlInput } from '#definitions/task-file/task-file.ts';
+import type { CheckCommands, CommandChange, TaskSpec } from '#domain/commands/command.ts';
+import { replaceCommands } from '#domain/run/settle-checks.ts';
 import { type DetectedSetting, describeChoices, toCommandKeys } from '../config/detect/choice.ts';
 import { describeUncheckedCi } from '../config/detect/ci-checks.ts';
 import type { PlannedRun } from '../prepare/plan.ts';

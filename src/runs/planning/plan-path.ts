@@ -7,7 +7,7 @@ import { sha256Of } from '#base/shell/digest.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { runGit } from '#base/shell/git.ts';
 import { besideGit, DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
+import { hasEnded } from '#domain/run/run.ts';
 import { readIfThere, writeWhole } from '#swarm/data-dir/files.ts';
 import { prepareStateFolder } from '#swarm/data-dir/state-folder.ts';
 import { Catalog } from '../read/catalog.ts';

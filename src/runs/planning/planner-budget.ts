@@ -1,11 +1,11 @@
 /** Applies the budget of a run to the planner that precedes it. */
 
 import { present } from '#base/values/present.ts';
-import { hardByDefault, NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent } from '#definitions/task-file/run-goal.ts';
+import { hardByDefault, NO_USAGE } from '#domain/task/usage.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
 import { checkMeasurable } from '../prepare/measurable-budget.ts';
 import { unclaimedPlanning } from '../prepare/planning-cost.ts';

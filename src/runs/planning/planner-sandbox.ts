@@ -1,7 +1,7 @@
 /** Confines the planner of a plan, and the writer of its closing message. */
 
-import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { SandboxSpec } from '#domain/task/sandbox.ts';
 import { sandboxModeOf } from '#work/executors/trust/sandbox-trust.ts';
 import { confinementOf } from '#work/executors/trust/task-confinement.ts';
 import { type Confinement, requireConfinement } from '#work/worktree/isolation/confinement.ts';

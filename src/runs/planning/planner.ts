@@ -6,17 +6,10 @@ import { momentOf } from '#base/time/local-time.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { withoutMiddle } from '#base/values/text.ts';
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
-import {
-  addUsage,
-  exhaustion,
-  limitsLeft,
-  NO_USAGE,
-  type Usage,
-  type UsageLimits,
-} from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
+import { addUsage, exhaustion, limitsLeft, NO_USAGE, type Usage, type UsageLimits } from '#domain/task/usage.ts';
 import { rejectionMessage } from '#prompts/feedback.ts';
 import { causeText } from '#views/cause-text.ts';
 import { type ConsultedAgent, consult } from '#work/attempt/reviewer/consultation.ts';

@@ -1,11 +1,11 @@
 /** Validates the text of a plan, and describes it. */
 
 import { present } from '#base/values/present.ts';
-import { isExcerpt } from '#consensus/tasks/goal/specification.ts';
 import { clientHooks } from '#definitions/agents/client-keys.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys, wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { isExcerpt } from '#domain/goal/specification.ts';
 import { ownModelOf, searchFor } from '#work/executors/agent-files/named-agents.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectClient } from '../config/detect/client.ts';

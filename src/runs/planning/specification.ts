@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_GOAL_CHARS } from '#base/limits/tasks.ts';
 import { invalidFile, readSourceFile } from '#base/shell/text-file.ts';
 import { shortened } from '#base/values/text.ts';
-import { excerptOf } from '#consensus/tasks/goal/specification.ts';
+import { excerptOf } from '#domain/goal/specification.ts';
 import type { UserReply } from '#prompts/planner.ts';
 import type { GoalRequest, PlanDraft } from './goal-plan.ts';
 import { withKeys } from './plan-file.ts';

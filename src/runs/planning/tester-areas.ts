@@ -1,7 +1,7 @@
 /** Divides a large backlog among testers, and limits the areas that a planner chooses for any other goal. */
 
-import { areasOf } from '#consensus/tasks/goal/areas.ts';
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
+import { areasOf } from '#domain/goal/areas.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import type { GoalSummary } from './goal-plan.ts';
 
 /** The most items that one tester judges, unless they belong to one task. */

@@ -3,8 +3,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-import type { IssueRecord } from '#consensus/tasks/issue/record.ts';
 import { readPlanId } from '#definitions/task-file/plan-id.ts';
+import type { IssueRecord } from '#domain/item/issue-record.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { readPlannings, recordTickets } from '#swarm/data-dir/plannings.ts';
 import { describeStanding } from '#views/issue-standing.ts';

@@ -1,10 +1,10 @@
 /** Tells the user which agent files a planned run uses. */
 import { join } from 'node:path';
 import { ifBadInput } from '#base/errors/errors.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { PACKAGE_AGENTS, packagedName } from '#definitions/agents/places.ts';
 import type { ADVISER_ROLES, AgentSearch } from '#definitions/agents/roles.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { loadWorkers, workerNotices } from '#swarm/data-dir/node-agents.ts';
 import { readingWarnings } from '#work/attempt/reviewer/agent.ts';
 import { findOwnAgents } from '#work/executors/agent-files/agent-search.ts';

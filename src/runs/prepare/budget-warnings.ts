@@ -2,10 +2,10 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
-import { isBound, usdOf } from '#consensus/tasks/task/usage.ts';
 import { type ExecutorName, isExecutorName } from '#definitions/agents/executor-name.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { isPrompt } from '#domain/task/task.ts';
+import { isBound, usdOf } from '#domain/task/usage.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { descriptorOf } from '#work/clients/catalog.ts';
 import { isShared } from '../submit/sharing.ts';

@@ -2,13 +2,13 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { SubmitCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { isItemAnswer } from '#consensus/tasks/goal/item.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import { hasEnded, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { SubmitCommand, TaskSpec } from '#domain/commands/command.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { isItemAnswer } from '#domain/item/item.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#domain/run/run.ts';
+import type { UsageLimits } from '#domain/task/usage.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import { readRejectedIssues } from '#integrations/import/proposal.ts';
 import { toolNamed } from '#integrations/import/tool.ts';

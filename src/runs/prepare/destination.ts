@@ -1,5 +1,5 @@
 /** Where a follow-up or a revert would run and land, so that a surface can say so before it starts one. */
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import type { RunContext } from '../record/context.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import type { PlannedRun } from './plan.ts';

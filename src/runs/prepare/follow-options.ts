@@ -4,8 +4,8 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { parseDuration } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import type { RunSettings } from '../record/settings.ts';
 import type { WorktreeOptions } from '../submit/worktree-plan.ts';
 

@@ -1,12 +1,12 @@
 /** Refuses a budget that an agent cannot measure, before any model is called. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { AgentChoice, RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
-import { isBound, isLimited, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { AgentChoice, RunGoal } from '#domain/goal/goal.ts';
+import { isPrompt } from '#domain/task/task.ts';
+import { isBound, isLimited, type UsageLimits } from '#domain/task/usage.ts';
 import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import { descriptorOf } from '#work/clients/catalog.ts';
 import { hasPrice, modelOf } from '#work/executors/calls/anthropic-models.ts';

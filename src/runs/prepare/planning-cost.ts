@@ -1,6 +1,6 @@
 /** Carries the cost of planning to `cost`, and to the run that executes the plan. Failing at that only gives a warning. */
 import { isSystemError, messageOf, SwarmError } from '#base/errors/errors.ts';
-import { isNothing, type Usage } from '#consensus/tasks/task/usage.ts';
+import { isNothing, type Usage } from '#domain/task/usage.ts';
 import { readPlanningCosts, savePlanningCost, unclaimedPlanningFiles } from '#swarm/data-dir/planning-costs.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import type { RunContext } from '../record/context.ts';

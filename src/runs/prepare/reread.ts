@@ -2,9 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ifBadInput, isBadInput, orElse } from '#base/errors/errors.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { admitTasks, type TaskFile, type TaskInput } from '#definitions/task-file/admit.ts';
 import { readTaskText, yamlInput } from '#definitions/task-file/task-file.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
 import type { PlannedRun } from './plan.ts';
 
 interface Rereading {

@@ -1,8 +1,8 @@
 /** How an option and the edits to a task file change the goal of a resumed run. */
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
 import { effectiveAgent, lostCriteria, shortenedKey } from '#definitions/task-file/run-goal.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
 import type { PlannedRun, PlanOptions } from './plan.ts';
 
 /** Turns the tester on or off, also for later resumptions. @throws SwarmError BAD_INPUT as `withGoal` */

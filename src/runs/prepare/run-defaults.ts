@@ -1,10 +1,10 @@
 /** What a new run takes from `raft-manager.yaml`. */
 import { isDeepStrictEqual } from 'node:util';
 import { workingTreesAround } from '#base/state/state-layout.ts';
-import { TOP_DIRECTORY } from '#consensus/tasks/task/directory.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { writeKeys } from '#definitions/task-file/fields.ts';
 import { PROJECT_FILE_NAME, PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
+import { TOP_DIRECTORY } from '#domain/task/directory.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';

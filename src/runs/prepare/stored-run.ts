@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
-import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
 import type { PlannedRun } from './plan.ts';
 
 /** The plan of a run without any edits. `local` is what this clone knows about it. A run that has ended is only delivered. */

@@ -2,11 +2,11 @@
 
 import { hasCode, reworded } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { qualifiedId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { qualifiedId, splitTaskId } from '#domain/task/task-id.ts';
 import { namesText } from '#views/evidence-text.ts';
 import { isResultEmpty } from '#views/run-result.ts';
 import { findBacklogKey, listFollowUps } from '../read/later-items.ts';

@@ -1,16 +1,16 @@
 import { MAX_QUEUE_NOTICES } from '#base/limits/tasks.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import { listItemCommits } from '#consensus/tasks/goal/collect-items.ts';
-import { listNeededCommits } from '#consensus/tasks/goal/item-needs.ts';
-import { withFates } from '#consensus/tasks/goal/later-outcomes.ts';
-import { type QueueRecord, validNotices } from '#consensus/tasks/queue/queue-record.ts';
-import { followJson, resultJson } from '#consensus/tasks/run/run.ts';
-import type { TargetReading } from '#consensus/tasks/run/run-result.ts';
-import { rewriteWork } from '#consensus/tasks/task/division.ts';
-import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { listItemCommits } from '#domain/item/collect.ts';
+import { rewriteWork } from '#domain/item/division.ts';
+import { withFates } from '#domain/item/later-outcomes.ts';
+import { listNeededCommits } from '#domain/item/needs.ts';
+import { type QueueRecord, validNotices } from '#domain/queue/queue-record.ts';
+import { followJson, resultJson } from '#domain/run/run.ts';
+import type { TargetReading } from '#domain/run/run-result.ts';
+import { markReverted, revertedAmong } from '#domain/task/reverts.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { type RunArchive, readArchive, saveArchive } from '#swarm/data-dir/run-folder.ts';
 import type { HeadChange, RunLog } from './run-log.ts';
 

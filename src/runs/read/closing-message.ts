@@ -3,8 +3,8 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { counted, oneLine } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { type ClosingMessage, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
 import type { Markup } from '#views/markup.ts';

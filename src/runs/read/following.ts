@@ -2,7 +2,7 @@
 import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { isMergeRequest } from '#views/request-name.ts';
 import { journalOf } from '../record/follow-journal.ts';
 

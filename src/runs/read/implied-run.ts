@@ -1,7 +1,7 @@
 /** Which run a command means if the user names none. */
 import { SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
-import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
 import { runListText } from '#swarm/client/run-scope.ts';
 
 /**

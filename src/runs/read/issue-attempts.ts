@@ -1,10 +1,10 @@
 /** Reads what the runs and the planners of this clone have done with GitHub issues and the tickets of files. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { type IssueAttempt, listAttempts } from '#consensus/tasks/issue/attempt.ts';
-import { listPullRequests, type RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { type IssueAttempt, listAttempts } from '#domain/item/issue-attempt.ts';
+import { listPullRequests, type RunJson } from '#domain/run/run.ts';
+import { markReverted } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { type IssuePlanning, readPlannings } from '#swarm/data-dir/plannings.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { ReadContext } from '../record/context.ts';

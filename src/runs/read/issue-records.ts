@@ -1,14 +1,14 @@
 /** Collects the facts about GitHub issues and tickets from this clone, GitHub and git, and returns where each stands. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import type { IssueAttempt } from '#consensus/tasks/issue/attempt.ts';
+import type { IssueAttempt } from '#domain/item/issue-attempt.ts';
 import {
   findIssueRecord,
   type IssueFacts,
   type IssueRecord,
   listAwaitedIssues,
   type PastPullFacts,
-} from '#consensus/tasks/issue/record.ts';
+} from '#domain/item/issue-record.ts';
 import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
 import { Permissions } from '#integrations/import/github-access.ts';

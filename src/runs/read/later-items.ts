@@ -1,9 +1,9 @@
 /** Finds the runs that continue the open items of a backlog, or take items out of its pull request. Each may be in a log of its own. */
 
-import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { type ItemJson, takesFollowUp } from '#domain/item/item.ts';
+import { withLaterRun } from '#domain/item/later-outcomes.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { isDelivered, isResultEmpty } from '#views/run-result.ts';
 import { readOrigins } from './later-reverts.ts';
 

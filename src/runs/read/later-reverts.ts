@@ -4,11 +4,11 @@ import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
-import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
-import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { withRevertedItems } from '#domain/item/collect.ts';
+import { awaitsLanding, type RunJson } from '#domain/run/run.ts';
+import { markReverted, revertedAmong } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { splitTaskId } from '#domain/task/task-id.ts';
 import { findCarrier, findDeliveryStep, type RevertFamily, withOwnPendingReverts } from './pending-reverts.ts';
 import type { LogReader } from './run-log.ts';
 

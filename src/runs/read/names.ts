@@ -1,9 +1,9 @@
 /** Which task a bare id means, and the errors for a name that selects none or several. */
 import { SwarmError } from '#base/errors/errors.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { splitTaskId } from '#consensus/tasks/task/task-id.ts';
-import { ambiguousTask } from '#consensus/tasks/task/task-lookup.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { splitTaskId } from '#domain/task/task-id.ts';
+import { ambiguousTask } from '#domain/task/task-lookup.ts';
 
 const MAX_LISTED = 10;
 

@@ -1,5 +1,5 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { type FilterSource, openFilter } from '#work/checks/held/filter.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';

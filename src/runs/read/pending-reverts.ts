@@ -1,17 +1,11 @@
 /** Finds the reverts that are merged, but have not reached the branch or the pull request which has the work. */
 
 import { present } from '#base/values/present.ts';
-import {
-  findPendingRevert,
-  hasEnded,
-  listPullRequests,
-  type PendingRevert,
-  type RunJson,
-} from '#consensus/tasks/run/run.ts';
-import { isInHistory } from '#consensus/tasks/task/division.ts';
-import { revertSourceOf } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { isInHistory } from '#domain/item/division.ts';
+import { findPendingRevert, hasEnded, listPullRequests, type PendingRevert, type RunJson } from '#domain/run/run.ts';
+import { revertSourceOf } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId, splitTaskId } from '#domain/task/task-id.ts';
 import { landCommand } from '#views/landing-text.ts';
 import type { ReportedTask } from '#views/report-row.ts';
 import { isDelivered } from '#views/run-result.ts';

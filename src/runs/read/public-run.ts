@@ -1,5 +1,5 @@
 /** A run as the surfaces print it. */
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { workCountsOf } from '#views/run-result.ts';
 import type { WholeCost } from '#views/whole-cost.ts';
 import { incidentsOf } from './incidents.ts';

@@ -1,5 +1,5 @@
 /** Titles for tasks that have only an id and a prompt. */
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { promptTitle } from '#work/worktree/commit/commit-message.ts';
 
 /** How many tasks are read concurrently. */

@@ -2,8 +2,8 @@
 import * as z from 'zod/mini';
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { priced, sumOf, type WholeCost } from '#views/whole-cost.ts';
 import { journalOf, listRounds } from '../record/follow-journal.ts';

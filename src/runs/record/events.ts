@@ -1,5 +1,5 @@
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 import type { Notice, Overview } from '#swarm/port.ts';
 

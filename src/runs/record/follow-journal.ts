@@ -3,9 +3,9 @@
 import * as z from 'zod/mini';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { FOLLOW_STATES } from '#consensus/tasks/run/follow.ts';
-import { budgetedUsage, type RunJson } from '#consensus/tasks/run/run.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { FOLLOW_STATES } from '#domain/run/follow.ts';
+import { budgetedUsage, type RunJson } from '#domain/run/run.ts';
+import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 
 /** A comment, a failed check, or the conflict with the base, as it was sent to a task. */

@@ -6,8 +6,8 @@ import { sep } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { ancestorEnvironments } from '#base/shell/processes.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { WORK_VARIABLE } from '#work/executors/port.ts';
 
 type Acceptance = 'answer' | 'approve' | 'land' | 'revert';

@@ -10,9 +10,6 @@ import { realPathOf } from '#base/shell/files.ts';
 import { besideGit, type ProjectPlace, workingTreesAround } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { toStoredHistory } from '#consensus/tasks/task/history-key.ts';
 import {
   FIXED_KEYS,
   KEYS,
@@ -27,6 +24,9 @@ import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-k
 import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import type { Form } from '#definitions/task-file/value-types.ts';
 import { BOOLEAN } from '#definitions/task-file/value-types.ts';
+import type { AgentChoice } from '#domain/goal/goal.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { toStoredHistory } from '#domain/task/history-key.ts';
 import { changePaths, fromStored, parseRoster, type Roster, toStored } from '#swarm/data-dir/roster.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 import { type RunWorktrees, runFolderOf } from '#swarm/data-dir/run-folder.ts';

@@ -1,8 +1,8 @@
 /** What the user must know before merging a result that belongs to no run, which `git merge` takes as it is. */
 
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { commitOf, type RunPlace, resultBranch } from '#work/git/place.ts';
 import { locateWorktrees } from '#work/worktree/checkout/check.ts';
 import { type LogEntry, readLog } from '#work/worktree/record/task-commits.ts';

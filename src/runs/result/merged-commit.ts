@@ -1,10 +1,10 @@
 /** What identifies the commit of a merged task in git, also after the result was restacked. */
 
 import { invariant } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 
 /** Describes `commit`, which is one of those that `task` has merged. */

@@ -2,7 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { asLines } from '#base/values/text.ts';
-import { pullRequestOf, type RunJson } from '#consensus/tasks/run/run.ts';
+import { pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import { pullNumberIn } from '#integrations/import/proposal.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';

@@ -1,20 +1,20 @@
 /** What a result consists of according to the log: the tasks of its run, and of the runs that it continues. */
 
 import { otherMachine } from '#base/shell/machine-name.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { withRevertedItems } from '#consensus/tasks/goal/collect-items.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
-import { checkKey } from '#consensus/tasks/queue/check-key.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import { listPullRequests, type RunJson } from '#consensus/tasks/run/run.ts';
-import { isInHistory, listMergedCommits } from '#consensus/tasks/task/division.ts';
-import type { ResultMessage } from '#consensus/tasks/task/planned.ts';
-import { markReverted, revertedAmong } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { resultMessages } from '#consensus/tasks/task/user-messages.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import { withRevertedItems } from '#domain/item/collect.ts';
+import { isInHistory, listMergedCommits } from '#domain/item/division.ts';
+import { withLaterRun } from '#domain/item/later-outcomes.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
+import { checkKey } from '#domain/queue/check-key.ts';
+import { listPullRequests, type RunJson } from '#domain/run/run.ts';
+import type { ResultMessage } from '#domain/task/planned.ts';
+import { markReverted, revertedAmong } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { resultMessages } from '#domain/task/user-messages.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { DescribedPull } from '#views/closing/item-message.ts';
 import type { RunPlace } from '#work/git/place.ts';

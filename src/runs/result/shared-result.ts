@@ -2,7 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { commitOf, gitAt, isInAny } from '#work/git/place.ts';
 import { fetchObjects, hasObjects, listRemote } from '#work/git/remote-refs.ts';
 import { adoptResult } from '#work/worktree/result/local-result.ts';

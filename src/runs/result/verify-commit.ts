@@ -2,9 +2,9 @@
 
 import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { sandboxSpecOf } from '#domain/task/sandbox.ts';
+import { qualifiedId } from '#domain/task/task-id.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import type { CheckOutcome, CheckPhase, WaitListener } from '#work/merge-queue/port.ts';

@@ -1,12 +1,12 @@
 /** Checks before tasks start that this machine has the agents that they name, and says what of their files is not used. */
 import { existsSync } from 'node:fs';
 import { ifBadInput, reworded, SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { noticeAbout } from '#definitions/agents/key-notices.ts';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { MAX_TOLD } from '#definitions/task-file/problems.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { loadWorkers, type RosterWorker } from '#swarm/data-dir/node-agents.ts';
 import { loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
 import {

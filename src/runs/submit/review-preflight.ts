@@ -1,11 +1,11 @@
 /** Finds out before any agent starts whether the reviewers, tester and planner of a run are available. */
 
 import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { RunGoal, TaskRole } from '#consensus/tasks/goal/goal.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { RunGoal, TaskRole } from '#domain/goal/goal.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
 import { whyTesterCannotExecute } from '#work/attempt/goal/tester-ability.ts';

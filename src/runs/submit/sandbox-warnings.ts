@@ -1,11 +1,11 @@
 /** Tells the user, before tasks start, where their sandbox will differ from what was asked for. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { loadNodeAgents } from '#swarm/data-dir/node-agents.ts';
 import { executorOf, type Roster } from '#swarm/data-dir/roster.ts';
 import { confinesUnderAuto } from '#work/executors/port.ts';

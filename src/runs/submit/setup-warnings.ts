@@ -1,8 +1,8 @@
 /** Tells the user, before tasks start, what their agents do not get of the user's setup of their client. */
 import { ifBadInput } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import { searchFor } from '#work/executors/agent-files/named-agents.ts';

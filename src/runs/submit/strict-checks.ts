@@ -1,9 +1,9 @@
 /** Checks before any agent or command starts that tasks with `sandbox: strict` can be confined. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { whyMixed } from '#consensus/tasks/run/strict-results.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { whyMixed } from '#domain/run/strict-results.ts';
 import { hasCommitHook } from '#work/git/git-hooks.ts';
 import { requireConfinement } from '#work/worktree/isolation/confinement.ts';
 

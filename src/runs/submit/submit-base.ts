@@ -3,12 +3,12 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { ifGitRefuses } from '#base/shell/git.ts';
 import { present } from '#base/values/present.ts';
-import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { isFinished } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { type MergeOptions, mergeOptionsOf } from '#definitions/task-file/fields.ts';
+import type { QueueView } from '#domain/queue/queue-view.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { isFinished } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { findLastFetched } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';

@@ -4,8 +4,6 @@ import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { addedPaths, sandboxSpecOf } from '#consensus/tasks/task/sandbox.ts';
 import { checkSpecOf, loosensSetupInputs, replaceKeys, WAIVER_KEYS } from '#definitions/task-file/checks.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
 import { CHECK_KEYS, pickFields, SHARED_KEYS } from '#definitions/task-file/fields.ts';
@@ -15,6 +13,8 @@ import {
   type ProjectKeys,
   skippedCheckWarnings,
 } from '#definitions/task-file/project-keys.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { addedPaths, sandboxSpecOf } from '#domain/task/sandbox.ts';
 import { WORK_VARIABLE } from '#work/executors/port.ts';
 import { loadProjectFile } from '../config/project-file.ts';
 import { isInsideTask } from '../record/own-work.ts';

@@ -1,6 +1,6 @@
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { RunContext } from '../record/context.ts';
 

@@ -2,12 +2,12 @@
 import { join } from 'node:path';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { worksFor } from '#consensus/tasks/run/sharing.ts';
-import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
-import { qualifiedId } from '#consensus/tasks/task/task-id.ts';
 import { PACKAGE_AGENTS } from '#definitions/agents/places.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { worksFor } from '#domain/run/sharing.ts';
+import { isPrompt, needsOf, PROMPT_WORK, WORKTREE_WORK } from '#domain/task/task.ts';
+import { qualifiedId } from '#domain/task/task-id.ts';
 import { loneRunOf } from '#swarm/data-dir/discovery.ts';
 import { executorOf, loadRoster, type Roster } from '#swarm/data-dir/roster.ts';
 import { placeOf } from '#swarm/data-dir/state-folder.ts';

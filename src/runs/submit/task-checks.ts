@@ -1,8 +1,8 @@
 /** Checks before any agent starts that new tasks can work in their worktrees. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { packageOfHooks } from '#work/git/hook-programs.ts';
 import { isolationWarnings, whyNotIsolated } from '#work/worktree/isolation/commands.ts';
 import { checkoutsOf } from '#work/worktree/isolation/other-checkouts.ts';

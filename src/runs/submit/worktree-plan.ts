@@ -5,7 +5,6 @@ import { basename, extname } from 'node:path';
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { present } from '#base/values/present.ts';
-import { hasItems } from '#consensus/tasks/goal/goal.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import {
   flagNeedsWorktrees,
@@ -16,6 +15,7 @@ import {
   writeKeys,
 } from '#definitions/task-file/fields.ts';
 import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
+import { hasItems } from '#domain/goal/goal.ts';
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullTarget } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';

@@ -3,7 +3,7 @@ import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64, type His
 import { pause } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { CommandPhases } from '#consensus/node/phases.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
 import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import type { NodeMeasurement, Phase } from './requests.ts';
 

@@ -1,10 +1,10 @@
 /** What tasks wait for in and around their merge queue. */
 import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
 import { listText } from '#base/values/text.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
-import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import type { QueueView } from '#domain/queue/queue-view.ts';
+import { leaseOf, type TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 
 export interface MergeWait {
   readonly cause: 'merge' | 'instance' | 'delay';

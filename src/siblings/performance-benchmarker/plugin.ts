@@ -3,8 +3,8 @@ import { haveMajority, members } from '#base/protocol/state.ts';
 import { wallTimeOf } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import { unknownTask } from '#consensus/tasks/machine/change.ts';
-import { ambiguousTask } from '#consensus/tasks/task/task-lookup.ts';
+import { unknownTask } from '#domain/machine/change.ts';
+import { ambiguousTask } from '#domain/task/task-lookup.ts';
 import { pack, REQUEST, unpack } from '#swarm/client/wire.ts';
 import { askMember, type PluginFactory, type PluginHost } from '#swarm/server/instance-plugin.ts';
 import {

@@ -1,8 +1,8 @@
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import { medianOf, Times } from './measure.ts';
 import type { Measurements, NodeMeasurement } from './requests.ts';
 

@@ -1,10 +1,10 @@
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { isAccountPause } from '#consensus/tasks/machine/hold-code.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { worksFor } from '#consensus/tasks/run/sharing.ts';
-import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import { isAccountPause } from '#domain/machine/hold-code.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { worksFor } from '#domain/run/sharing.ts';
+import { leaseOf, needsOf, PROMPT_WORK, type TaskRecord } from '#domain/task/task.ts';
 import { type MergeWait, MergeWaits } from './merge-waits.ts';
 import { type SlowPart, type SwarmFacts, slowParts } from './slow-parts.ts';
 

@@ -2,7 +2,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { hasCode } from '#base/errors/errors.ts';
 import { MAX_CRDT_VALUE_CHARS } from '#base/limits/documents.ts';
 import { MAX_OUTPUT_CHARS, MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { pack, REQUEST } from '#swarm/client/wire.ts';
 import type { Swarm } from '#swarm/port.ts';
 

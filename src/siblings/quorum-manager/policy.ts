@@ -4,8 +4,8 @@ import { MAX_VOTERS } from '#base/limits/tasks.ts';
 import type { Configuration } from '#base/protocol/state.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
-import type { StoredRecord } from '#consensus/tasks/machine/state.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
+import type { StoredRecord } from '#domain/machine/state.ts';
 import { soundJson } from '#swarm/data-dir/checked-json.ts';
 import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 

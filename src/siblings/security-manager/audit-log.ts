@@ -3,7 +3,7 @@ import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { MAX_AUDIT_BATCH, MAX_AUDIT_RECORDS } from '#base/limits/security.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
 import { soundJson } from '#swarm/data-dir/checked-json.ts';
 import type { Swarm } from '#swarm/port.ts';
 import type { PluginHost } from '#swarm/server/instance-plugin.ts';

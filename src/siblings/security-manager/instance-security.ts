@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { LinkCredentials, LinkSecurity } from '#consensus/transport/port.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 import { REQUEST } from '#swarm/client/wire.ts';
 import { checkExposure, credentialsWith } from '#swarm/data-dir/link-credentials.ts';
 import { loadRoster, loadToken, type Roster } from '#swarm/data-dir/roster.ts';

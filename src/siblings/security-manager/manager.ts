@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { isId, type Millis } from '#base/values/ids.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { findSwarm } from '#swarm/data-dir/discovery.ts';
 import { certificatesIn } from '#swarm/data-dir/link-credentials.ts';

@@ -5,7 +5,7 @@ import { members } from '#base/protocol/state.ts';
 import { every, wallTimeOf } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 import { REQUEST } from '#swarm/client/wire.ts';
 import { QUARANTINE_POLICY } from '#swarm/data-dir/identity.ts';
 import { askMember, type InstancePlugin, type PluginFactory, type PluginHost } from '#swarm/server/instance-plugin.ts';

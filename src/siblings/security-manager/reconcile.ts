@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { members } from '#base/protocol/state.ts';
 import { present } from '#base/values/present.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
 import type { LinkReport } from '#consensus/transport/port.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
 import { certificatesIn } from '#swarm/data-dir/link-credentials.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { pendingKey, settlePendingKey, writeBundle } from '#swarm/data-dir/security-folder.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { MAX_FORMER_CERTIFICATES, MAX_SPENT_TOKENS } from '#base/limits/security.ts';
 import { MAX_RECORD_WRITES } from '#base/limits/tasks.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
-import type { StoredRecord } from '#consensus/tasks/machine/state.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
+import type { StoredRecord } from '#domain/machine/state.ts';
 import { soundJson } from '#swarm/data-dir/checked-json.ts';
 import type { Swarm } from '#swarm/port.ts';
 

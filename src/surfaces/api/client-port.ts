@@ -1,8 +1,8 @@
 import type { Millis } from '#base/values/ids.ts';
-import type { FailCommand, TaskFence, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { FailCommand, TaskFence, TaskSpec } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { OpenedClaim } from '#runs/act/claim.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Overview } from '#swarm/port.ts';

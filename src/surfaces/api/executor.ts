@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { planContextIn } from '#consensus/tasks/task/planned.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import { planContextIn } from '#domain/task/planned.ts';
 import { withMarkers } from '#prompts/feedback.ts';
 import { type Execution, type Executor, SUSPENDED } from '#work/executors/port.ts';
 import { checkExecutor, createExecutor } from '#work/executors/registry.ts';

@@ -1,8 +1,8 @@
 /** The public types of planning. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { SandboxSpec } from '#domain/task/sandbox.ts';
 import type { GoalPlan, PlanningEvent } from '#runs/planning/goal-plan.ts';
 import type { ProjectOptions } from './run-port.ts';
 

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
 import type { Swarm } from '#swarm/port.ts';
 import { type HeldLease, LeaseRenewer } from '#work/attempt/lease/lease-renewer.ts';
 import type { Notices, SwarmEvent } from './notices.ts';

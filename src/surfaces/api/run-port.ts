@@ -1,11 +1,11 @@
 /** The public types of runs. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
+import type { Finding } from '#domain/findings/finding.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
 import type { Told } from '#runs/act/tell.ts';
 import type { RunTiming } from '#views/timing.ts';
 import type { WholeCost } from '#views/whole-cost.ts';

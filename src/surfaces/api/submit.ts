@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { SwarmError } from '#base/errors/errors.ts';
 import { newId } from '#base/shell/random-id.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { KEYS, TASK_KEYS } from '#definitions/task-file/fields.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { NewTask, SubmitOptions } from './client-port.ts';
 import { type Connection, severalRuns } from './connect.ts';
 

@@ -1,10 +1,10 @@
 /** The task file, as an object. */
 
-import type { Priority } from '#consensus/tasks/commands/command.ts';
-import type { AgentChoice, WrittenCriterion } from '#consensus/tasks/goal/goal.ts';
-import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
-import type { SandboxSpec } from '#consensus/tasks/task/sandbox.ts';
 import type { FileKey, TaskKey, Written } from '#definitions/task-file/fields.ts';
+import type { Priority } from '#domain/commands/command.ts';
+import type { AgentChoice, WrittenCriterion } from '#domain/goal/goal.ts';
+import type { ReviewSpec } from '#domain/task/evidence.ts';
+import type { SandboxSpec } from '#domain/task/sandbox.ts';
 
 /** Where and with what a task works, and how its changes are checked. */
 interface WorkspaceKeys extends SandboxSpec {

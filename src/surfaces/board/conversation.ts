@@ -1,7 +1,7 @@
 /** Splits the transcript of a task into its conversation and the output of its checks. */
 
 import { shortened, withoutMiddle } from '#base/values/text.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/inspect/transcript.ts';
 import { type CheckPart, checkParts } from '#views/check-output.ts';
 import { agentAndMachine } from '#views/machines.ts';

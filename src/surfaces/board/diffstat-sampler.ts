@@ -1,6 +1,6 @@
 /** Measures the changes of running tasks, which the log records only once they are committed. */
 import type { Clock } from '#base/time/clock.ts';
-import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
+import type { Diffstat } from '#domain/task/worktree.ts';
 
 interface SamplerOptions {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 /** Locates the comments of reviewers in the current diff of a task, which may have changed since the review. */
 import { clip } from '#base/values/text.ts';
-import type { Review, ReviewComment } from '#consensus/tasks/task/evidence.ts';
+import type { Review, ReviewComment } from '#domain/task/evidence.ts';
 import { MAX_QUOTE_CHARS } from '#views/line-comments.ts';
 import { readLinesAt } from '#work/worktree/diff/task-work.ts';
 import type { ChangedFile, Finding } from './task-wire.ts';

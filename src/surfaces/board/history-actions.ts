@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { checked } from '#base/errors/checked.ts';
 import { present } from '#base/values/present.ts';
-import { bareId, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import { bareId, splitTaskId } from '#domain/task/task-id.ts';
 import type { FollowUp } from '#runs/act/follow-up.ts';
 import { addFollowUp, followUpDestination } from '#runs/act/follow-up.ts';
 import { startRevert } from '#runs/act/revert.ts';

@@ -1,9 +1,9 @@
 import { withoutMarkers } from '#base/values/markers.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
-import { whyUngrantable } from '#consensus/tasks/task/denial.ts';
-import { findOwnCommit } from '#consensus/tasks/task/division.ts';
-import { isFinished, type TaskDetail } from '#consensus/tasks/task/task.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { findOwnCommit } from '#domain/item/division.ts';
+import { whyUngrantable } from '#domain/task/denial.ts';
+import { isFinished, type TaskDetail } from '#domain/task/task.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { taskSections } from '#views/report.ts';
 import { terminalCommand } from '#work/executors/agent-cli/saved-session.ts';

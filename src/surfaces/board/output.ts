@@ -1,6 +1,6 @@
 import { finalState } from '#base/shell/plain-text.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { TaskTranscript } from '#runs/inspect/transcript.ts';
 import type { LogLine, Notice, Swarm } from '#swarm/port.ts';
 import { callLine, readCallLine } from '#work/executors/results/call-line.ts';

@@ -12,7 +12,7 @@
  * An invalid task file is refused with `Refused.problems`.
  */
 
-import type { PlannedCriterion } from '#consensus/tasks/goal/goal.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import type { PlannedTask } from '#runs/planning/planned-task.ts';
 import type { Refused } from './wire.ts';
 

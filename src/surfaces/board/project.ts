@@ -4,7 +4,7 @@ import { ifSwarmError, messageOf, orElse } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { runTitleOf } from '#runs/inspect/run-title.ts';
 import { Project } from '#runs/project/project.ts';
 import type { NamedRun, Run } from '#runs/project/run.ts';

@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import { bareId, fullIdOf } from '#domain/task/task-id.ts';
 import { readTiming } from '#runs/inspect/timing/timing.ts';
 import { openTranscript, readTranscript } from '#runs/inspect/transcript.ts';
 import { Project } from '#runs/project/project.ts';

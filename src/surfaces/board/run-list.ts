@@ -2,9 +2,9 @@
 
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { hasOpenTasks } from '#consensus/tasks/task/task.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { hasOpenTasks } from '#domain/task/task.ts';
 import { isFollowable } from '#runs/read/following.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import {

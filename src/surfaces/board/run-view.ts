@@ -1,9 +1,9 @@
 /** One run on the board: read through its swarm while that is up, and from its log otherwise. */
 import { ifCode, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { fullIdOf, splitTaskId } from '#consensus/tasks/task/task-id.ts';
-import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
+import { fullIdOf, splitTaskId } from '#domain/task/task-id.ts';
+import type { Diffstat } from '#domain/task/worktree.ts';
 import { Project } from '#runs/project/project.ts';
 import type { Run, Subscription } from '#runs/project/run.ts';
 import { titlesOf } from '#runs/read/task-titles.ts';

@@ -34,9 +34,9 @@
  * font-src 'self'; connect-src 'self'`.
  */
 
-import type { AccountHold } from '#consensus/tasks/commands/command.ts';
-import type { GoalJson, TaskRole } from '#consensus/tasks/goal/goal.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { AccountHold } from '#domain/commands/command.ts';
+import type { GoalJson, TaskRole } from '#domain/goal/goal.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import type { ReportList, ReportSection } from '#views/report.ts';
 
 /** `manifest.json` in the build directory of the page. The server serves only these files. */

@@ -1,5 +1,5 @@
 import { asData } from '#base/values/text.ts';
-import { countsText } from '#consensus/tasks/task/task.ts';
+import { countsText } from '#domain/task/task.ts';
 import type { Brief, ReservationNotice } from '#swarm/brief.ts';
 
 // Renders the swarm's state as context for the model. Text from other agents is quoted as data.

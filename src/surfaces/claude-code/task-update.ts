@@ -1,5 +1,5 @@
 /** The effect of Claude Code's tool `TaskUpdate` on a task list (pure). */
-import { cyclesIn } from '#consensus/tasks/task/cycles.ts';
+import { cyclesIn } from '#domain/task/cycles.ts';
 import { ENTRY_STATUSES, type TaskList, type TaskListEntry } from '#swarm/data-dir/claude-task-list.ts';
 import { type Fields, textOf } from './hook-format.ts';
 

@@ -1,7 +1,7 @@
 /** Connects the follower of a pull request to this process: its signals, terminal and exit code. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import type { FollowHost } from '#runs/follow/start.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';

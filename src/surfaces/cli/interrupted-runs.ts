@@ -1,4 +1,4 @@
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { Project } from '#runs/project/project.ts';
 import { interruptionLines } from '#views/interruption.ts';
 import { warn } from './exit.ts';

@@ -1,10 +1,10 @@
 /** The flags that the keys of the task file declare. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { isSandboxHost, SANDBOX_HOST_RULE } from '#consensus/tasks/task/sandbox.ts';
 import { fieldOf, KEYS, type KeyName } from '#definitions/task-file/fields.ts';
 import { parseFileSize } from '#definitions/task-file/file-size.ts';
 import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import { type Form, testReportError } from '#definitions/task-file/value-types.ts';
+import { isSandboxHost, SANDBOX_HOST_RULE } from '#domain/task/sandbox.ts';
 import { collect, parseInteger, parseTime, parseUsd } from './options.ts';
 
 /** Adds the flags of those keys that have any. Each value is stored as the field of its key. */

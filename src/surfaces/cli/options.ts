@@ -5,13 +5,13 @@ import { MAX_TURNS, MAX_USAGE } from '#base/limits/tasks.ts';
 import { parseDuration } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { parseEngine } from '#consensus/etcd/engine.ts';
-import { microsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
 import {
   EXECUTOR_NAMES,
   EXPECTED_EXECUTORS,
   type ExecutorName,
   isExecutorName,
 } from '#definitions/agents/executor-name.ts';
+import { microsOf, type UsageLimits } from '#domain/task/usage.ts';
 
 /** Options that several commands share. */
 

@@ -2,10 +2,10 @@
 
 import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { type Choice, choicesOf, type Decision, type Decisions } from '#consensus/tasks/task/decision.ts';
-import { type GrantScope, grantableCommands } from '#consensus/tasks/task/denial.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { type Choice, choicesOf, type Decision, type Decisions } from '#domain/task/decision.ts';
+import { type GrantScope, grantableCommands } from '#domain/task/denial.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import { openReviewQueue, type ReviewItem, type ReviewQueue } from '#runs/act/review.ts';
 import { readFailedOutput } from '#runs/inspect/transcript.ts';
 import { pageChanges, readChanges } from '#work/worktree/diff/task-diff.ts';

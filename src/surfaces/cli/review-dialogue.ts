@@ -1,10 +1,10 @@
 /** The interactive loop of `review`. */
 
 import { present } from '#base/values/present.ts';
-import { type Choice, choicesOf, type Decision } from '#consensus/tasks/task/decision.ts';
-import { grantableCommands } from '#consensus/tasks/task/denial.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { type Choice, choicesOf, type Decision } from '#domain/task/decision.ts';
+import { grantableCommands } from '#domain/task/denial.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import { choiceNotes, inSuggestedOrder } from '#views/failed-verification.ts';
 import { askKey, askText, type KeyOption } from './prompt.ts';
 import { CHECK_EFFECTS } from './view/goal.ts';

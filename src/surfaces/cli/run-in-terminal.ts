@@ -5,7 +5,7 @@ import { hasCode, messageOf } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import { detachRun } from '#runs/host/detach.ts';
 import type { HostedTrial } from '#runs/host/detached-trial.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';

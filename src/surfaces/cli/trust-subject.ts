@@ -5,7 +5,6 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { type ClientLaunch, clientHooks, declaredServers } from '#definitions/agents/client-keys.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { isCustomExecutor } from '#definitions/agents/executor-name.ts';
@@ -14,6 +13,7 @@ import { keyNotices, keysOfClaudeCode, likelyUse, noticeAbout } from '#definitio
 import { omitsPermissions, WORKER_ROLES } from '#definitions/agents/roles.ts';
 import type { HookSource } from '#definitions/hooks/trust.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import { allowProjectFile, readProjectFile } from '#runs/config/project-file.ts';
 import { loadAnyAgent } from '#work/executors/agent-files/agent-search.ts';
 import { allowAgentFile } from '#work/executors/trust/file-trust.ts';

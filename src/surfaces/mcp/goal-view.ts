@@ -2,9 +2,9 @@
 
 import { present } from '#base/values/present.ts';
 import { asData, oneLine, shortened } from '#base/values/text.ts';
-import { bySeverity, type Finding, isOpenFinding, needsRepair } from '#consensus/tasks/findings/finding.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { bySeverity, type Finding, isOpenFinding, needsRepair } from '#domain/findings/finding.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { listClosingSections } from '#runs/read/closing-message.ts';
 import { witnessName } from '#views/finding-text.ts';
 import { goalHeadline } from '#views/goal-report.ts';

@@ -1,6 +1,6 @@
 /** Renders a merge queue for a model. */
 import { asData, clip } from '#base/values/text.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
 import { currentNotices, QUEUE_LISTS, queueProblems, queueSummary } from '#views/queue-text.ts';
 
 /** These keep a result small enough for a model's context. */

@@ -9,7 +9,7 @@ import {
 import { ifSwarmError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { asData } from '#base/values/text.ts';
-import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { isFinished, type TaskJson } from '#domain/task/task.ts';
 import { logLines } from './log-lines.ts';
 import type { Session } from './session.ts';
 import { statusOf } from './status.ts';

@@ -1,6 +1,6 @@
 import { ifCode } from '#base/errors/errors.ts';
 import { asData } from '#base/values/text.ts';
-import { countsText } from '#consensus/tasks/task/task.ts';
+import { countsText } from '#domain/task/task.ts';
 import type { Brief } from '#swarm/brief.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import { queueRow, queueText } from './queue-view.ts';

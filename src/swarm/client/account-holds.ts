@@ -2,7 +2,7 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { dayOf, momentOf, timeOf } from '#base/time/local-time.ts';
-import type { AccountHold } from '#consensus/tasks/commands/command.ts';
+import type { AccountHold } from '#domain/commands/command.ts';
 import { holdText } from '#views/hold-text.ts';
 
 export type Hold = AccountHold & { readonly account: string };

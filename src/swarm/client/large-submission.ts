@@ -3,10 +3,10 @@ import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import { present } from '#base/values/present.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { SubmitCommand, TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import { gateOfSubmission, OUTLINE_TITLE, submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { SubmitCommand, TaskCommand, TaskSpec } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import { gateOfSubmission, OUTLINE_TITLE, submissionStatus } from '#domain/task/submission-gate.ts';
 import type { ExecuteOptions, Swarm } from '../port.ts';
 
 /** Left for the numbers of the client's session. */

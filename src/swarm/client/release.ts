@@ -1,8 +1,8 @@
 /** How a process tells others its release. The log level stands for it, because a swarm refuses every other level. */
 import { randomUUID } from 'node:crypto';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import type { ClientLinkOptions } from '#consensus/transport/client-link.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 
 /** What this process states in its hellos, and in its presence in etcd. */
 export const RELEASE = { level: LATEST_LEVEL } as const;

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { loneRunOf } from '../data-dir/discovery.ts';
 import type { Swarm } from '../port.ts';
 

@@ -1,11 +1,11 @@
 /** Translates between the log, where the tasks of a run are `RUN/TASK`, and a client that sees only that run, with bare ids. */
 import type { BareId, FullId, TaskId } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { budgetedUsage, type RunJson } from '#consensus/tasks/run/run.ts';
-import { worksFor } from '#consensus/tasks/run/sharing.ts';
-import { qualifiedId, renameTask, splitTaskId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { budgetedUsage, type RunJson } from '#domain/run/run.ts';
+import { worksFor } from '#domain/run/sharing.ts';
+import { qualifiedId, renameTask, splitTaskId } from '#domain/task/task-id.ts';
 import type { Answers, Notice, Overview, Query, Swarm } from '../port.ts';
 
 /** The commands and queries of a swarm. */

@@ -5,9 +5,9 @@ import type { Clock } from '#base/time/clock.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import { isRefusedForNow, isRetriable, retry } from '#base/time/request-retry.ts';
 import type { FullId } from '#base/values/ids.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { SessionOpenCommand, TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues, TaskResult } from '#consensus/tasks/commands/result.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { SessionOpenCommand, TaskCommand } from '#domain/commands/command.ts';
+import type { ResultValues, TaskResult } from '#domain/commands/result.ts';
 import type { ExecuteOptions } from '../port.ts';
 
 /** Sends one encoded command to the log and returns the state machine's answer. Throws `SwarmError`. */

@@ -1,10 +1,10 @@
 /** Requests about tasks that all surfaces share. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import type { ExecuteOptions, Swarm } from '../port.ts';
 
 /** Validates a command that was built from user input, and executes it. */

@@ -1,7 +1,7 @@
 import { Packr } from 'msgpackr/pack';
 import { ERROR_KINDS, type ErrorCode, messageOf, type Outcome, SwarmError } from '#base/errors/errors.ts';
 import type { MembershipChange } from '#consensus/raft/membership.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { Notice, Query } from '../port.ts';
 
 /** Kinds of request on a client link. `propose` is the hot path: its body goes into the log unchanged. */

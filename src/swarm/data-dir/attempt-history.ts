@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { ifMissing, messageOf, orElse, SwarmError } from '#base/errors/errors.ts';
 import { MAX_BLOB_BYTES } from '#base/limits/tasks.ts';
 import { rmSync, writeFileSync } from '#base/shell/files.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { TranscriptSink } from '#work/attempt/port.ts';
 import type { RecordedAttempt } from '#work/attempt/worker/attempt-options.ts';
 import type { TaskHistory } from '#work/executors/history.ts';

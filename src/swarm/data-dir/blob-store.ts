@@ -6,7 +6,7 @@ import { MAX_BLOB_BYTES, MAX_STORED_BLOB_BYTES } from '#base/limits/tasks.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdirSync, open, rename, rm, rmSync, syncFolder } from '#base/shell/files.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { BlobName } from '#consensus/tasks/commands/command.ts';
+import type { BlobName } from '#domain/commands/command.ts';
 import { isMissing } from './files.ts';
 
 const NAME = /^[0-9a-f]{64}$/;

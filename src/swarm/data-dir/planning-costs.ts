@@ -8,8 +8,8 @@ import { ifMissing, orElse } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { renameSync } from '#base/shell/files.ts';
 import type { ProjectPlace } from '#base/state/state-layout.ts';
-import type { Spending } from '#consensus/tasks/run/spending.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { Spending } from '#domain/run/spending.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import { costFiles, readCosts, saveCostFile } from './run-costs.ts';
 import { prepareStateFolder } from './state-folder.ts';
 

@@ -9,8 +9,8 @@ import { mkdirSync } from '#base/shell/files.ts';
 import type { ProjectPlace } from '#base/state/state-layout.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { holderOf, lockFolder } from '#consensus/storage/folder-lock.ts';
-import type { ItemOutcome } from '#consensus/tasks/goal/item.ts';
-import type { IssueMark } from '#consensus/tasks/issue/mark.ts';
+import type { IssueMark } from '#domain/item/issue-mark.ts';
+import type { ItemOutcome } from '#domain/item/item.ts';
 import { readJson, writeWhole } from './files.ts';
 import { prepareStateFolder } from './state-folder.ts';
 

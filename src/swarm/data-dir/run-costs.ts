@@ -5,7 +5,7 @@ import * as z from 'zod/mini';
 import { SwarmError } from '#base/errors/errors.ts';
 import { rmSync } from '#base/shell/files.ts';
 import type { ProjectPlace, SwarmFolder } from '#base/state/state-layout.ts';
-import type { Spending } from '#consensus/tasks/run/spending.ts';
+import type { Spending } from '#domain/run/spending.ts';
 import { soundJson } from './checked-json.ts';
 import { readIfThere, writeWhole } from './files.ts';
 

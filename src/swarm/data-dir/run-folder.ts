@@ -8,12 +8,12 @@ import { mkdirSync, rmSync } from '#base/shell/files.ts';
 import { type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { FullId } from '#base/values/ids.ts';
 import { abandonedBy, holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { convertTask } from '#consensus/tasks/old-records/convert.ts';
-import type { QueueRecord } from '#consensus/tasks/queue/queue-record.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { convertTask } from '#domain/old-records/convert.ts';
+import type { QueueRecord } from '#domain/queue/queue-record.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { readIfThere, writeWhole } from './files.ts';
 
 interface TaskDefaults extends Pick<WorktreeSpec, 'setup' | 'verify'> {

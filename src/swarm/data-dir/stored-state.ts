@@ -1,6 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { LogStorage, RecoveredLog, SnapshotStore } from '#consensus/storage/port.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 
 /**
  * Elections and membership changes put entries into the log that are no commands. More of them in a row, without one

@@ -22,9 +22,9 @@ import {
   readSnapshot,
   renameDurably,
 } from '#consensus/storage/offline-log.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { Envelope } from '#consensus/tasks/commands/command.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { Envelope } from '#domain/commands/command.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { nameOf } from './blob-store.ts';
 import { memberIdOf, QUARANTINE_POLICY } from './identity.ts';
 import { bootstrapConfiguration, draftSwarm, loadRoster, type Roster, type RosterNode } from './roster.ts';

@@ -13,7 +13,7 @@ import {
 import { sha256Of } from '#base/shell/digest.ts';
 import { rm, rmdir, rmSync, writeFile } from '#base/shell/files.ts';
 import { TIMELINE_FILE } from '#base/state/timeline.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId } from '#domain/task/task-id.ts';
 
 /** Identifies a task on this machine. Its id alone does not: runs and later swarms reuse ids. */
 export interface TaskOrigin {

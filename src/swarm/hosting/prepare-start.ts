@@ -7,7 +7,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { holderOf } from '#consensus/storage/folder-lock.ts';
-import { hasLimits, limitsOf } from '#consensus/tasks/task/usage.ts';
+import { hasLimits, limitsOf } from '#domain/task/usage.ts';
 import { type ClientIdentity, withClient } from '../client/client.ts';
 import { standingSwarm } from '../data-dir/discovery.ts';
 import { chooseRetention, replaceRetention } from '../data-dir/etcd-retention.ts';

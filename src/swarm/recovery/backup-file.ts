@@ -7,7 +7,7 @@ import { checkFormat } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import type { ClusterId } from '#base/values/ids.ts';
 import { decodeSnapshot } from '#consensus/storage/offline-log.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { parseRoster, type Roster } from '../data-dir/roster.ts';
 import { completeState } from '../data-dir/stored-state.ts';
 import type { InitialState } from '../data-dir/surviving-data.ts';

@@ -5,7 +5,7 @@ import type { Clock } from '#base/time/clock.ts';
 import { every, systemClock } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 import { type ClientSurroundings, withClient } from '../client/client.ts';
 import type { NodeJson } from '../client/status.ts';
 

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { type Configuration, haveMajority, members } from '#base/protocol/state.ts';
 import { tolerate } from '#base/time/request-retry.ts';
-import type { BlobName } from '#consensus/tasks/commands/command.ts';
+import type { BlobName } from '#domain/commands/command.ts';
 import { type Blobs, nameOf } from '../data-dir/blob-store.ts';
 
 export interface BlobPeer {

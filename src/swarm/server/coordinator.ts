@@ -2,14 +2,14 @@ import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
 import type { FullId, Millis } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { RunRecord } from '#consensus/tasks/run/run-record.ts';
-import { helps, hostLeaseMs } from '#consensus/tasks/run/sharing.ts';
-import { ABANDONED, submissionOfGate } from '#consensus/tasks/task/submission-gate.ts';
-import { hasOpenTasks, leaseOf } from '#consensus/tasks/task/task.ts';
-import { hasLimits, limitsOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { RunRecord } from '#domain/run/run-record.ts';
+import { helps, hostLeaseMs } from '#domain/run/sharing.ts';
+import { ABANDONED, submissionOfGate } from '#domain/task/submission-gate.ts';
+import { hasOpenTasks, leaseOf } from '#domain/task/task.ts';
+import { hasLimits, limitsOf, type UsageLimits } from '#domain/task/usage.ts';
 
 export interface CoordinatorOptions {
   readonly machine: TaskMachine;

@@ -7,11 +7,11 @@ import type { FullId, Millis, NodeId } from '#base/values/ids.ts';
 import type { PhaseListener } from '#consensus/node/phases.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { MembershipChange } from '#consensus/raft/membership.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
 import type { ClientConnection } from '#consensus/transport/client-connection.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 import { type Dialler, withClient } from '../client/client.ts';
 import type { ExecuteOptions } from '../port.ts';
 

@@ -3,9 +3,9 @@ import type { Clock } from '#base/time/clock.ts';
 import { pause } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 
 /** As long as a node lets a request wait for a leader. */
 const HOLD_MS: Millis = 10_000;

@@ -1,7 +1,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { LinkRole } from '#consensus/transport/port.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
 import { type Control, REQUEST } from '../client/wire.ts';
 import type { Query } from '../port.ts';
 

@@ -10,14 +10,14 @@ import { type FullId, isId, type NodeId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
 import type { ReplicatedLog } from '#consensus/node/replicated-log.ts';
 import type { SnapshotStore } from '#consensus/storage/port.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
 import { type ClientRequest, STATUS_ERROR, STATUS_OK } from '#consensus/transport/client-codec.ts';
 import type { ClientConnection, ClientHandlers } from '#consensus/transport/client-connection.ts';
 import type { LinkRole } from '#consensus/transport/port.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { ApplyResult, TaskMachine } from '#domain/machine/machine.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import {
   type Control,
   pack,

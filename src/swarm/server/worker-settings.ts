@@ -1,9 +1,9 @@
 import { machineName } from '#base/shell/machine-name.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { stateAround } from '#base/state/user-folder.ts';
-import { shortName } from '#consensus/tasks/machine/sites.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { shortName } from '#domain/machine/sites.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#domain/task/task.ts';
 import type { AttemptOptions } from '#work/attempt/worker/attempt-options.ts';
 import type { Executor } from '#work/executors/port.ts';
 import { trustIn } from '#work/executors/trust/file-trust.ts';

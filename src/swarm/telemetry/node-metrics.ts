@@ -1,8 +1,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { wallTimeOf } from '#base/time/clock.ts';
 import { spaceAt } from '#consensus/storage/offline-log.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
 import type { HttpText } from '#consensus/transport/port.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { PluginFactory, PluginHost } from '../server/instance-plugin.ts';
 import { overviewOf } from '../server/queries.ts';
 import type { SwarmMetrics } from './swarm-metrics.ts';

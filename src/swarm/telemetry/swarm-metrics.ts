@@ -1,7 +1,7 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
-import { furthest, NO_USAGE, usdOf } from '#consensus/tasks/task/usage.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { AttemptJson, TaskJson } from '#domain/task/task.ts';
+import { furthest, NO_USAGE, usdOf } from '#domain/task/usage.ts';
 import { QUEUE_LISTS } from '#views/queue-text.ts';
 import type { Overview } from '../port.ts';
 

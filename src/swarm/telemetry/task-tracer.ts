@@ -1,9 +1,9 @@
 import { sha256Of } from '#base/shell/digest.ts';
 import { systemClock, wallTimeOf } from '#base/time/clock.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { type AttemptJson, isFinished, readyAtOf, type TaskJson, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { tokensOf, type Usage, usdOf } from '#consensus/tasks/task/usage.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { type AttemptJson, isFinished, readyAtOf, type TaskJson, type TaskRecord } from '#domain/task/task.ts';
+import { toJson } from '#domain/task/task-json.ts';
+import { tokensOf, type Usage, usdOf } from '#domain/task/usage.ts';
 import type { AttemptTrace } from '#work/attempt/port.ts';
 import type { Measure, PartEnd } from '#work/merge-queue/measure.ts';
 import type { PluginFactory } from '../server/instance-plugin.ts';

@@ -1,9 +1,9 @@
 /** The first lines of the closing message: what is done, where it is, and what has verified it. */
 
 import { counted } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { isInResult } from '#domain/task/user-messages.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
 import { commandText, countsText, isUnverified } from '../evidence-text.ts';
 import { isClaimed } from '../item-report.ts';

@@ -1,9 +1,9 @@
 /** The message for the reviewer of one item, or of a few that share a pull request. */
 
 import { counted, shortened } from '#base/values/text.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import type { ItemPull } from '#consensus/tasks/run/item-pulls.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import type { ItemPull } from '#domain/item/pulls.ts';
 import type { Markup } from '../markup.ts';
 import { proofText } from '../proof-text.ts';
 import { type ClosedBacklog, type ClosingMessage, formatRemark, listRemarkSections, toLists } from './message.ts';

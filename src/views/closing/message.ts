@@ -1,10 +1,10 @@
 /** The closing message of a backlog, for a maintainer who knows their issues and nothing of how a run works. */
 
 import { counted } from '#base/values/text.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import { type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import { costText, isNothing, type Usage } from '#consensus/tasks/task/usage.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import { type ItemJson, takesFollowUp } from '#domain/item/item.ts';
+import { costText, isNothing, type Usage } from '#domain/task/usage.ts';
+import { isInResult } from '#domain/task/user-messages.ts';
 import { describeOlderRisks } from '../finding-text.ts';
 import { describeReading } from '../fixed-issues.ts';
 import { plainCriteria } from '../goal-report.ts';

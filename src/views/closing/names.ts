@@ -1,7 +1,7 @@
 /** How the closing message names items: as their issues on GitHub, and otherwise by their ids. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import { type ItemJson, replaceWords } from '#consensus/tasks/goal/item.ts';
+import { type ItemJson, replaceWords } from '#domain/item/item.ts';
 import type { Markup } from '../markup.ts';
 
 type Named = Pick<ItemJson, 'id' | 'source'>;

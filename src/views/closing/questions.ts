@@ -1,7 +1,7 @@
 /** The sections of the closing message about what gets no further without the user. */
 
 import { oneLine } from '#base/values/text.ts';
-import { ACCEPTING_ANSWER, type ItemJson, takesFollowUp } from '#consensus/tasks/goal/item.ts';
+import { ACCEPTING_ANSWER, type ItemJson, takesFollowUp } from '#domain/item/item.ts';
 import type { Markup } from '../markup.ts';
 import { isTakenOut } from '../removed-work.ts';
 import type { ReportRow } from '../report-row.ts';

@@ -2,11 +2,11 @@
 
 import { sha256Of } from '#base/shell/digest.ts';
 import { asData, listText } from '#base/values/text.ts';
-import { type Finding, isGap, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { isInResult } from '#consensus/tasks/task/user-messages.ts';
+import { type Finding, isGap, isOpenFinding } from '#domain/findings/finding.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { isInResult } from '#domain/task/user-messages.ts';
 import { byImportance, findingRating } from '../finding-text.ts';
 import { listItemsOf } from '../item-report.ts';
 import { listResultFindings, withoutRemovedWork } from '../removed-work.ts';

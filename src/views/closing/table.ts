@@ -1,7 +1,7 @@
 /** The table that goes with the closing message. Its texts are plain, because a cell has rules of its own. */
 
-import { type ItemJson, needsNoWork, type TestProof } from '#consensus/tasks/goal/item.ts';
-import { findProposedCommit, type ItemPull } from '#consensus/tasks/run/item-pulls.ts';
+import { type ItemJson, needsNoWork, type TestProof } from '#domain/item/item.ts';
+import { findProposedCommit, type ItemPull } from '#domain/item/pulls.ts';
 import { formatCommits, listItemRows } from '../item-report.ts';
 import type { ItemWait } from '../waiting-items.ts';
 import { withItemNames } from './names.ts';

@@ -2,15 +2,9 @@
 
 import type { ErrorCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type {
-  AccountHold,
-  AttemptResult,
-  CompleteCommand,
-  FailCommand,
-  TaskFence,
-} from '#consensus/tasks/commands/command.ts';
-import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { keptMessage } from '#definitions/agents/long-message.ts';
+import type { AccountHold, AttemptResult, CompleteCommand, FailCommand, TaskFence } from '#domain/commands/command.ts';
+import type { WorktreeResult } from '#domain/task/worktree.ts';
 import type { ExecutionResult } from '../executors/port.ts';
 
 /** The attempt's work is done, and merged if it has a worktree. */

@@ -1,8 +1,8 @@
 /** The verdicts on a round of work, how many revisions an attempt allows, and how long it keeps an idle agent. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
-import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import type { Rejection } from '#domain/commands/queue-command.ts';
+import type { WorktreeResult } from '#domain/task/worktree.ts';
 import { UNCHECKED_WORK } from '#prompts/feedback.ts';
 import { countFixedFailures } from '../checks/failure-signature.ts';
 import { type CheckFailure, type CompletedAttempt, type FailedAttempt, parked } from './outcome.ts';

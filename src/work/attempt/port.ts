@@ -1,9 +1,9 @@
 /** What an attempt needs of the log and of its machine. Workers and claimants provide both. */
 
-import type { HookRecord, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { HookRecord, TaskFence } from '#domain/commands/command.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import type { HardBudget } from '../executors/calls/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
 import type { Execution, ExecutionResult, Executor, HeldPaths, JsonSchema } from '../executors/port.ts';

@@ -3,11 +3,11 @@
  * with a model.
  */
 
-import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import type { AgentResult, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
-import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import type { Rejection, RequestedWork } from '#domain/commands/queue-command.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
+import type { AgentResult, Checks, Hold, Review } from '#domain/task/evidence.ts';
+import type { SecondPass } from '#domain/task/second-pass-record.ts';
+import type { WorktreeResult } from '#domain/task/worktree.ts';
 import type { Conflict } from '#prompts/feedback.ts';
 import type { ExecutionResult, HeldPaths } from '../executors/port.ts';
 import type { MergeVerdict } from '../merge-queue/merger.ts';

@@ -5,7 +5,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { firstItems, lastChars, shortened, withoutMiddle } from '#base/values/text.ts';
-import type { WholeOutput } from '#consensus/tasks/queue/merge-policy.ts';
+import type { WholeOutput } from '#domain/queue/merge-policy.ts';
 import { MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
 import { Pauses } from '../git/changes.ts';
 import { EXCERPTS_HEADING, FailureExcerpts } from './failure-excerpts.ts';

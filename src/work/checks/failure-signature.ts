@@ -1,7 +1,7 @@
 /** Compares the failures of two runs of a command. */
 import { withoutExitCode } from '#base/errors/reasons.ts';
 import { MIB } from '#base/limits/units.ts';
-import type { Failure, FailureSignature } from '#consensus/tasks/queue/merge-policy.ts';
+import type { Failure, FailureSignature } from '#domain/queue/merge-policy.ts';
 import { MERGE_DIRECTORY_PATTERN } from '../worktree/checkout/directory-names.ts';
 import { type OutputLine, OutputLineReader } from './failure-lines.ts';
 import { copyString } from './test-results/lines.ts';

@@ -1,5 +1,5 @@
 /** How an executor receives the messages that users send while its agent works. */
-import type { Note } from '#consensus/tasks/task/note.ts';
+import type { Note } from '#domain/task/note.ts';
 
 export type UserMessage = Pick<Note, 'agent' | 'index' | 'interrupt' | 'text'>;
 

@@ -1,5 +1,5 @@
 /** Remembers what git has computed from commit ids. That never changes, and starting git is most of what a task costs. */
-import { BoundedMap } from '#consensus/tasks/machine/state.ts';
+import { BoundedMap } from '#domain/machine/state.ts';
 
 const MAX_FACTS = 1_000;
 /**

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { gitFolderOf, gitSettings, isPartialClone, runGit } from '#base/shell/git.ts';
 import { isEnabled } from '#base/shell/git-settings.ts';
 import { parentsOf, withParents } from '#base/values/relative-path.ts';
-import { BoundedMap } from '#consensus/tasks/machine/state.ts';
+import { BoundedMap } from '#domain/machine/state.ts';
 
 /** Directories and files, relative to the top of the repository. None contains another. */
 export type OmittedPaths = ReadonlySet<string>;

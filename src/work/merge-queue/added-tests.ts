@@ -3,7 +3,7 @@
  * Anything else ends with a task returning to its gate, which tells flaky tests and a failing base from a finding.
  */
 
-import { type Batch, hasAddedTests } from '#consensus/tasks/queue/merge-policy.ts';
+import { type Batch, hasAddedTests } from '#domain/queue/merge-policy.ts';
 import { commitTree, findEditsBetween, writeEarlierTree } from '../checks/earlier-tests/earlier-tree.ts';
 import { foundNoTests } from '../checks/earlier-tests/judge.ts';
 import type { Worktree } from '../git/place.ts';

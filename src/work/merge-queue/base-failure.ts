@@ -8,7 +8,7 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { listText, shortened } from '#base/values/text.ts';
-import type { Failure, FailureSignature } from '#consensus/tasks/queue/merge-policy.ts';
+import type { Failure, FailureSignature } from '#domain/queue/merge-policy.ts';
 import { withPositions } from '../checks/failure-signature.ts';
 import { shapeOf } from '../checks/test-names.ts';
 import { clientFiles } from '../clients/catalog.ts';

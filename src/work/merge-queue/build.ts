@@ -1,7 +1,7 @@
 /** One batch on its way through stacking and verification. */
 import { hasCode, hasKind, SwarmError } from '#base/errors/errors.ts';
-import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
-import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import type { Batch } from '#domain/queue/merge-policy.ts';
+import type { RequestView } from '#domain/queue/queue-view.ts';
 import { lineOf } from './output.ts';
 import type { Candidate, CheckOutcome, CheckPhase, MergeWorkspace, WaitListener } from './port.ts';
 import type { SplitNotice } from './split-text.ts';

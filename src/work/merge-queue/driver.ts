@@ -11,7 +11,7 @@ import { isRetriable } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rejection } from '#domain/commands/queue-command.ts';
 import {
   type Batch,
   type Failure,
@@ -19,9 +19,9 @@ import {
   MergePolicy,
   type PolicyStep,
   UNCHECKED,
-} from '#consensus/tasks/queue/merge-policy.ts';
-import { isMergeable } from '#consensus/tasks/queue/queue-record.ts';
-import type { QueueView, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+} from '#domain/queue/merge-policy.ts';
+import { isMergeable } from '#domain/queue/queue-record.ts';
+import type { QueueView, RequestView } from '#domain/queue/queue-view.ts';
 import { failsAlike } from '../checks/failure-signature.ts';
 import { Build } from './build.ts';
 import type { QueueHold } from './hold.ts';

@@ -6,8 +6,8 @@ import type { Clock } from '#base/time/clock.ts';
 import { every, systemClock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { CommandFields } from '#consensus/tasks/commands/command.ts';
-import type { QueueFence } from '#consensus/tasks/commands/queue-command.ts';
+import type { CommandFields } from '#domain/commands/command.ts';
+import type { QueueFence } from '#domain/commands/queue-command.ts';
 import type { QueueLog } from './port.ts';
 
 export interface HoldOptions {

@@ -6,8 +6,8 @@
  * serial queue would judge it, with at most one run for each task, and a batch without a loss is merged whole.
  */
 
-import { hasAddedTests } from '#consensus/tasks/queue/merge-policy.ts';
-import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import { hasAddedTests } from '#domain/queue/merge-policy.ts';
+import type { RequestView } from '#domain/queue/queue-view.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import { namingAdvice, partsText, type SplitNotice, withoutSuiteText } from './split-text.ts';
 import { type Baseline, findHiddenLoss, type Loss } from './test-loss.ts';

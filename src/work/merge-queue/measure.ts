@@ -1,7 +1,7 @@
 /** How an attempt and its merge report the duration of their parts. */
 
 import { type Activity, type Timeline, timed } from '#base/state/timeline.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { Usage } from '#domain/task/usage.ts';
 
 /** What is known of a part when it has ended. */
 export interface PartEnd {

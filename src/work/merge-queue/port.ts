@@ -1,11 +1,11 @@
 /** What the holder of a merge queue needs of the log and of git. The simulator provides both. */
 
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { RequestedWork, Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import type { Batch, Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import type { RequestedWork, Rewrite, StackedWork } from '#domain/commands/queue-command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import type { Batch, Failure } from '#domain/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '#domain/queue/queue-view.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import type { DeclaredTests, KnownSuites } from './test-suites.ts';
 

@@ -1,9 +1,9 @@
 /** Access to a merge queue in the log: through the state machine of an instance, or through a client. */
 import { pause, systemClock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { QueueView } from '#domain/queue/queue-view.ts';
 import type { CommandLog, QueueLog, QueueReading } from './port.ts';
 
 const POLL_INTERVAL_MS: Millis = 100;

@@ -1,5 +1,5 @@
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import type { Rejection } from '#domain/commands/queue-command.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
 import { formatListSection } from '../checks/failure-reader.ts';
 import { fixedFailuresLine, newFailures } from '../checks/failure-signature.ts';
 

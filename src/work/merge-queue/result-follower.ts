@@ -2,8 +2,8 @@ import { ifBadInput, isTransient, SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { retry } from '#base/time/request-retry.ts';
 import type { FullId, Millis } from '#base/values/ids.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
 import type { RunPlace } from '../git/place.ts';
 import { updateLocalResult } from '../worktree/result/local-result.ts';
 

@@ -5,8 +5,8 @@ import { externalError, ifMissing, isSystemError, type SwarmError } from '#base/
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, writeFile } from '#base/shell/files.ts';
 import { asLines } from '#base/values/text.ts';
-import { checkKey } from '#consensus/tasks/queue/check-key.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import { checkKey } from '#domain/queue/check-key.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
 import { gitAt, type Worktree } from '../git/place.ts';
 import { withGitWrapper, withoutGitWrapper } from '../git/wrapper-path.ts';
 import { endDaemons } from '../worktree/isolation/daemons.ts';

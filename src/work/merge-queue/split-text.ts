@@ -2,10 +2,10 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { listText } from '#base/values/text.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
-import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
+import type { RequestView } from '#domain/queue/queue-view.ts';
+import type { TestCounts } from '#domain/task/evidence.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { countsText } from '#views/evidence-text.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import type { Loss } from './test-loss.ts';

@@ -1,6 +1,6 @@
 /** Reads and removes the files of test suites in git. */
 
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
 import { commitTree, readTexts } from '../checks/earlier-tests/earlier-tree.ts';
 import { mayHaveTests, testsIn } from '../checks/weakened/test-cases.ts';
 import { isFile, Objects } from '../git/objects.ts';

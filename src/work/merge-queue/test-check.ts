@@ -1,8 +1,8 @@
 /** Compares the test results of a candidate with those of its parent, and turns a loss of tests into a failure. */
 
 import { present } from '#base/values/present.ts';
-import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
-import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import type { RequestView } from '#domain/queue/queue-view.ts';
+import type { TestCounts } from '#domain/task/evidence.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import { type Found, LossSearch, mayPassInParts, type SearchOptions } from './loss-search.ts';
 import type { CheckOutcome, PassedCheck } from './port.ts';

@@ -7,10 +7,10 @@ import { hasCode, ifMissing, ifSwarmError, isSystemError } from '#base/errors/er
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { mkdir, rm, writeAtomically } from '#base/shell/files.ts';
-import { REJECTION_CODES } from '#consensus/tasks/commands/queue-command.ts';
-import { confinementKey } from '#consensus/tasks/queue/check-key.ts';
-import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import { REJECTION_CODES } from '#domain/commands/queue-command.ts';
+import { confinementKey } from '#domain/queue/check-key.ts';
+import type { CheckedTask } from '#domain/queue/queue-view.ts';
 import { hidesTestOutput } from '../checks/weakened/find.ts';
 import { excludingOmitted } from '../git/omitted-paths.ts';
 import { gitAt, type RunPlace, treeOf } from '../git/place.ts';

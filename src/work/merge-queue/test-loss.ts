@@ -3,9 +3,9 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { clip, listText } from '#base/values/text.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
+import type { TestCounts } from '#domain/task/evidence.ts';
 import { MAX_FEEDBACK_CHARS } from '#prompts/blocks.ts';
 import { countsText } from '#views/evidence-text.ts';
 import { asGoPackages, failingTests, pair, shapeOf, titleOf } from '../checks/test-names.ts';

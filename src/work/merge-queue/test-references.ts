@@ -2,8 +2,8 @@
 
 import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { Batch } from '#consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import type { Batch } from '#domain/queue/merge-policy.ts';
+import type { CheckedTask, RequestView } from '#domain/queue/queue-view.ts';
 import type { TestResults } from '../checks/test-results/results.ts';
 import type { CheckOutcome, MergeWorkspace, VerifyRun, WaitListener } from './port.ts';
 import { type Baseline, baselineOf, commonTo, findLoss, type Loss } from './test-loss.ts';

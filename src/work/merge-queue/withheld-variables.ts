@@ -3,8 +3,8 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { clip } from '#base/values/text.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
 import { type Environment, lackingVariable } from '#definitions/hooks/environment.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
 import { withAdvice } from './output.ts';
 
 /** Variables of shells, terminals and this program, which say nothing about a project. */

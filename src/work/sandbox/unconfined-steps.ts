@@ -1,7 +1,7 @@
 /** Detects that `setup` and `verify` would run unconfined although the user has not chosen that. */
 
-import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { SandboxMode } from '#domain/task/sandbox.ts';
 import { isSandboxDisabled, sandboxProblem } from './availability.ts';
 import { hasFileSandbox } from './file-sandbox.ts';
 

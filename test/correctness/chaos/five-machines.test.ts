@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { allGone, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { waitFor } from '../../support/waits.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import {
   expectCompletedMeansMerged,
   expectNothingRedone,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { crdt } from '#siblings/crdt-synchronizer/client.ts';
 import type { Cut } from '../../support/process/cables.ts';
 import { eventually, openProject, type Project } from '../../support/process/harness.ts';

@@ -1,8 +1,8 @@
 import { chmodSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { firstMissing, stepsOf } from '../../support/cli/page-steps.ts';
 import { bare, expectOnlyVerifiedTrees } from '../../support/merge-queue/invariants.ts';
 import { installScripts, journal } from '../../support/merge-queue/steps.ts';

@@ -15,7 +15,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     id: 'host-lands-after-cancel',
     bug: 'a cancel between the last check of a host and its decision does not stop the landing',
-    file: 'consensus/tasks/run/host-fence.ts',
+    file: 'domain/run/host-fence.ts',
     find: "run.state === 'cancelled'",
     replace: 'false',
     killedBy: SIMULATOR,

@@ -7,7 +7,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'queue-ignores-fence',
     bug: 'a former holder of a merge queue may decide while its successor holds it',
-    file: 'consensus/tasks/queue/queue-lease.ts',
+    file: 'domain/queue/queue-lease.ts',
     find: 'queue?.lease?.fence === fence',
     replace: 'queue?.lease !== undefined',
     killedBy: SIMULATOR,
@@ -15,7 +15,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'cancel-after-decision',
     bug: 'a task can be cancelled or revised after its merge is decided',
-    file: 'consensus/tasks/queue/merge-request.ts',
+    file: 'domain/queue/merge-request.ts',
     find: 'if (!isDecided(merge)) return undefined;',
     replace: 'if (merge !== null) return undefined;',
     killedBy: SIMULATOR,
@@ -23,7 +23,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'decision-for-cancelled-work',
     bug: 'a merge is decided although some of its work has left the queue',
-    file: 'consensus/tasks/queue/merge-decision.ts',
+    file: 'domain/queue/merge-decision.ts',
     find: "    if ('ok' in record) return record;\n    if (!verified",
     replace: "    if ('ok' in record) continue;\n    if (!verified",
     killedBy: SIMULATOR,
@@ -31,16 +31,16 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'decision-off-the-head',
     bug: 'a merge is decided although its candidate is not stacked on the head',
-    file: 'consensus/tasks/queue/merge-decision.ts',
+    file: 'domain/queue/merge-decision.ts',
     find: 'return commit === head ? undefined :',
     replace: "return commit !== '' ? undefined :",
     // A correct holder never proposes such a merge.
-    killedBy: 'unit/consensus/tasks/queue/merge-decision.test.ts',
+    killedBy: 'unit/domain/queue/merge-decision.test.ts',
   },
   {
     id: 'request-ends-with-lease',
     bug: 'submitted work leaves the queue when the lease of its attempt is lost',
-    file: 'consensus/tasks/task/lease.ts',
+    file: 'domain/task/lease.ts',
     find: "endLease(change, held, { outcome: 'lost' });",
     replace: "withoutRequest(endLease(change, held, { outcome: 'lost' }));",
     killedBy: SIMULATOR,
@@ -48,7 +48,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'submitted-work-costs-a-loss',
     bug: 'a lost lease counts against a task whose work waits in the queue',
-    file: 'consensus/tasks/task/lease.ts',
+    file: 'domain/task/lease.ts',
     find: '  if (outlivesAttempt(change, ended)) return;\n',
     replace: '',
     killedBy: SIMULATOR,
@@ -56,7 +56,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'comment-does-not-return-work',
     bug: 'work is merged although its agent has not received a comment',
-    file: 'consensus/tasks/queue/merge-request.ts',
+    file: 'domain/queue/merge-request.ts',
     find: 'if (merge === undefined || !isInQueue(merge)) return;',
     replace: 'if (merge !== null) return;',
     killedBy: SIMULATOR,
@@ -64,7 +64,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'restack-keeps-old-ids',
     bug: 'merged tasks name their former commits after a restack',
-    file: 'consensus/tasks/queue/merge-decision.ts',
+    file: 'domain/queue/merge-decision.ts',
     find: 'if (rewritten.length === 0) return [];',
     replace: 'if (rewritten.length >= 0) return [];',
     killedBy: SIMULATOR,
@@ -72,7 +72,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'rejected-work-needs-no-capacity',
     bug: 'an agent revises rejected work although its instance is busy',
-    file: 'consensus/tasks/queue/capacity.ts',
+    file: 'domain/queue/capacity.ts',
     find: 'index.merges.loadOf(id) < capacity',
     replace: 'index.merges.loadOf(id) <= capacity',
     killedBy: SIMULATOR,
@@ -80,17 +80,17 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'standby-is-never-woken',
     bug: 'work that was parked on a failing base stays parked when the base passes',
-    file: 'consensus/tasks/queue/queue-lease.ts',
+    file: 'domain/queue/queue-lease.ts',
     find: "if (record.merge.status !== 'standby') continue;",
     replace: 'if (record.merge !== null) continue;',
-    killedBy: 'unit/consensus/tasks/queue/merge-standby.test.ts',
+    killedBy: 'unit/domain/queue/merge-standby.test.ts',
   },
 
   // The policy
   {
     id: 'lone-failure-is-not-rerun',
     bug: 'a flaky failure is blamed on a task',
-    file: 'consensus/tasks/queue/merge-policy.ts',
+    file: 'domain/queue/merge-policy.ts',
     find: 'trial === undefined || trial.count < 2',
     replace: 'trial === undefined',
     killedBy: SIMULATOR,
@@ -98,7 +98,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'base-is-never-red',
     bug: 'the failures of the base are blamed on tasks',
-    file: 'consensus/tasks/queue/merge-policy.ts',
+    file: 'domain/queue/merge-policy.ts',
     find: "failure === undefined ? 'passed' : { failure, count, requests: [] }",
     replace: "'passed'",
     killedBy: SIMULATOR,
@@ -106,7 +106,7 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'batch-mixes-commands',
     bug: 'tasks with different verify commands share a batch',
-    file: 'consensus/tasks/queue/check-key.ts',
+    file: 'domain/queue/check-key.ts',
     find: '[setup, command, directory,',
     replace: '[setup, directory,',
     killedBy: SIMULATOR,
@@ -166,10 +166,10 @@ export const MERGE_QUEUE_MUTANTS: readonly Mutant[] = [
   {
     id: 'merge-during-trial',
     bug: 'work is merged before the trial of the base has settled its checks',
-    file: 'consensus/tasks/queue/merge-decision.ts',
+    file: 'domain/queue/merge-decision.ts',
     find: 'tasks.length > 0 && state.runs.get(queue)?.plan.isOnTrial',
     replace: 'tasks.length < 0',
-    killedBy: 'unit/consensus/tasks/run/settle-checks.test.ts',
+    killedBy: 'unit/domain/run/settle-checks.test.ts',
     test: 'nothing is merged until',
   },
 ];

@@ -34,7 +34,7 @@ test.concurrent.each([
   { why: 'several tests', title: 'a ' },
 ])('a title that matches $why kills no mutant', async ({ title }) => {
   const order = {
-    file: 'unit/consensus/tasks/goal/status.test.ts',
+    file: 'unit/domain/goal/status.test.ts',
     test: title,
     mutant: 'verdict-outlives-its-commit',
   };

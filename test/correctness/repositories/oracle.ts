@@ -14,7 +14,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { failingPaths } from './checks.ts';
 import { CONTESTED } from './conflicts.ts';
 import { assign, differences, listFiles, readCommit, type Tree } from './files.ts';

@@ -2,7 +2,7 @@
 
 import { externalError } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';
 import { FAILED } from '#work/executors/results/failures.ts';
 import type { Chance } from '../../support/simulation/chance.ts';

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';

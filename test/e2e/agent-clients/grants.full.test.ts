@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import type { AgentClient, Environment } from '#work/executors/agent-cli/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';

@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { findingsOfTask } from '#domain/findings/collect.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { openProject } from '../../support/process/harness.ts';

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { blocksOf } from '../../support/anthropic-api/request.ts';
 import { fails, type Reply, says, silence, use, wants } from '../../support/anthropic-api/script.ts';
 import { type ClaudeApi, type Step, startClaudeApi } from '../../support/anthropic-api/server.ts';

@@ -1,7 +1,7 @@
 /** What each real client reports of a call that is interrupted, and of the call that continues it. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { acpClient } from '#work/executors/agent-cli/acp/client.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';

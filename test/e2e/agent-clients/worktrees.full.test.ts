@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { type Command, eventually, kill, openProject, type Project } from '../../support/process/harness.ts';

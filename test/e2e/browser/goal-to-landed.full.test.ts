@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { writeScriptedCoder } from '../../support/board/scripted-coder.ts';
 import { eventually, PATIENCE_MS } from '../../support/process/harness.ts';

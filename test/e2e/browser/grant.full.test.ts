@@ -1,6 +1,6 @@
 import axe from 'axe-core';
 import { expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { writeDeniedClient } from '../../support/executors/agent-cli/denied-client.ts';
 import { openProject, PATIENCE_MS } from '../../support/process/harness.ts';

@@ -1,7 +1,7 @@
 import { appendFileSync, copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { expectOneInstanceEach } from '../../support/agents/mixed-agents.ts';
 import { openProject, type Project, ROOT } from '../../support/process/harness.ts';
 

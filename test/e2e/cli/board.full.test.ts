@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { OpenedTask, OutputPage } from '#surfaces/board/task-wire.ts';
 import type { AddedTask } from '#surfaces/board/wire.ts';
 import { type Displayed, startBoard } from '../../support/board/client.ts';

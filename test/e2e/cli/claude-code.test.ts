@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import {
   CLIENT,

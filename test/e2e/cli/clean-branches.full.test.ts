@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { json, ok, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 

@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { git } from '../../compatibility/git-repository.ts';
 import type { KilledRunFacts } from '../../compatibility/killed-run.ts';
 import { needsRaise, releasesSince, releasesWith, unpack } from '../../compatibility/recording.ts';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import { findEndpoint } from '#swarm/data-dir/endpoints.ts';
 import { allGone, eventually, kill, MAIN, openProject, type Project } from '../../support/process/harness.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';

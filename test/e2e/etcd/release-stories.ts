@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { swarmIn } from '../../compatibility/killed-run.ts';
 import { moveToEtcd, stateInEtcd, unpackEtcdSwarm } from '../../compatibility/recorded-etcd.ts';
 import { needsRaise, releasesWith } from '../../compatibility/recording.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { json, ok } from '../../support/process/harness.ts';
 import { addMember } from '../../support/runs/member.ts';

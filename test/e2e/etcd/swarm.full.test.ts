@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { EtcdMembers } from '../../support/etcd/cluster.ts';
 import { eventually, json, kill, ok, openProject, type Project, ROOT } from '../../support/process/harness.ts';
 import { statusOf } from '../../support/process/swarm-view.ts';

@@ -5,10 +5,10 @@ import { forgeFor, openerFor } from '#integrations/forges.ts';
 import { openGitHub } from '#integrations/github/forge.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { openFilter } from '#work/checks/held/filter.ts';
+import { TASK } from '../../support/domain/ended-task.ts';
 import { hostedRepository } from '../../support/forge/followed-project.ts';
 import { BAD_GATEWAY } from '../../support/forge/github-server.ts';
 import { FORBIDDEN } from '../../support/forge/resolvers.ts';
-import { TASK } from '../../support/tasks/ended-task.ts';
 
 async function open(host?: string) {
   const { github, repository } = await hostedRepository({ 'a.txt': 'a\n' }, host);

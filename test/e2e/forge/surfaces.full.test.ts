@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { runPlan, type Work } from '#index.ts';
 import { startBoard } from '../../support/board/client.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { commandFor } from '#consensus/tasks/task/decision.ts';
+import { commandFor } from '#domain/task/decision.ts';
 import type { OpenRunOptions, Run } from '#index.ts';
 import { ROOT } from '../../support/process/harness.ts';
 import { type RunDriver, type RunSetting, runContract } from '../../support/runs/contract.ts';

@@ -1,5 +1,5 @@
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { StartedTask } from '#surfaces/board/task-wire.ts';
 import type { Refused } from '#surfaces/board/wire.ts';
 import { startBoard } from '../../support/board/client.ts';

@@ -1,4 +1,4 @@
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { RunHistory } from '#views/history.ts';
 import { runContract } from '../../support/runs/contract.ts';
 

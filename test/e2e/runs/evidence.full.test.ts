@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
 import { json, MAIN, ok } from '../../support/process/harness.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';
 

@@ -2,7 +2,7 @@ import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readTimeline, timelinePath } from '#base/state/timeline.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { openRun } from '#index.ts';
 import type { FollowUp } from '#runs/act/follow-up.ts';
 import type { TaskTranscript } from '#runs/inspect/transcript.ts';

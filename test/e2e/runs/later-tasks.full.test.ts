@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { runPlan } from '#index.ts';
 import { ok } from '../../support/process/harness.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';

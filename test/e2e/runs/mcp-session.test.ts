@@ -2,7 +2,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { withClient } from '#swarm/client/client.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import { eventually, MAIN, ok, openProject } from '../../support/process/harness.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
 import { allGone, eventually, openProject } from '../../support/process/harness.ts';
 import { TestRepository } from '../../support/worktree/repository.ts';
 

@@ -1,6 +1,6 @@
 /** The reverts that need a detached host or a second process. The others are in `test/unit/runs/land`. */
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { allGone, json, MAIN, ok, type Project } from '../../support/process/harness.ts';
 import { connectMcp } from '../../support/process/mcp-client.ts';
 import { openRepositoryProject } from '../../support/runs/repository-project.ts';

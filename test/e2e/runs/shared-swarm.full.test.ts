@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 import { bringUp } from '../../support/process/submissions.ts';

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { allGone, eventually, json, ok, openProject, type Project } from '../../support/process/harness.ts';
 
 /** A project whose commands run in a repository with one commit. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { messageOf } from '#base/errors/errors.ts';
 import { sandboxObstacleIn } from '#base/errors/reasons.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
 import { openProject } from '../../support/process/harness.ts';
 import { PATH } from '../../support/shell/playground.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { eventually, kill, ok, openProject } from '../../support/process/harness.ts';
 import { expectEachCompletedOnce, readHistory } from '../../support/process/history.ts';
 import { coordinatorOf, runFolder } from '../../support/process/swarm-view.ts';

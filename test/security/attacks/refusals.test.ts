@@ -7,15 +7,15 @@ import { MAX_AGENT_FILE_BYTES } from '#base/limits/agent-files.ts';
 import { MAX_HELLO_BYTES } from '#base/limits/connections.ts';
 import { MAX_DEPENDENCIES, MAX_LINE_CHARS, MAX_RECORD_CHARS, MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { isId } from '#base/values/ids.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
 import { decodeHello } from '#consensus/transport/hello.ts';
 import { lintAgent } from '#definitions/agents/load.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import { pack, unpack } from '#swarm/client/wire.ts';
 import { BlobStore } from '#swarm/data-dir/blob-store.ts';
 import { decodeBackup } from '#swarm/recovery/backup-file.ts';
 import { parseQuery } from '#swarm/server/queries.ts';
-import { Log } from '../../support/tasks/log.ts';
+import { Log } from '../../support/domain/log.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raft-manager-refusals-'));
 afterAll(() => rmSync(root, { recursive: true }));

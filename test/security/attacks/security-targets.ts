@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { decodeRequest, encodeRequest } from '#siblings/quorum-manager/requests.ts';
 import { verifyRequest } from '#siblings/security-manager/authority.ts';
 import { authorize, formatJoinToken, hashSecret, parseJoinToken } from '#siblings/security-manager/authorization.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { decodeEnvelope, encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import { isKnownAt, LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { lackingVariable, takenVariables } from '#definitions/hooks/environment.ts';
 import { checkVariables, parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { decodeEnvelope, encodeEnvelope } from '#domain/commands/codec.ts';
+import { isKnownAt, LATEST_LEVEL } from '#domain/commands/level.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { eventually, openProject } from '../../support/process/harness.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { openProject } from '../process/harness.ts';
 import { runFolder } from '../process/swarm-view.ts';

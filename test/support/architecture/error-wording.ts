@@ -9,10 +9,10 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   // They write the text themselves.
   'src/base/errors/reasons.ts': 'reason',
   'src/consensus/storage/wal-damage.ts': 'message',
-  'src/consensus/tasks/queue/queue-record.ts': 'notice',
-  'src/consensus/tasks/task/submission-gate.ts': 'reason',
+  'src/domain/queue/queue-record.ts': 'notice',
+  'src/domain/task/submission-gate.ts': 'reason',
   // It reads the records of earlier log levels.
-  'src/consensus/tasks/old-records/texts.ts': 'reason',
+  'src/domain/old-records/texts.ts': 'reason',
   // They classify the errors of the program or library that they call.
   'src/definitions/agents/yaml-causes.ts': 'message',
   'src/consensus/etcd/gateway.ts': 'reason',

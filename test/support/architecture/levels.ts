@@ -2,7 +2,7 @@
 import ts from '@typescript/typescript6';
 import { resolveImport, type Source } from './source.ts';
 
-const MACHINE = 'src/consensus/tasks/';
+const MACHINE = 'src/domain/';
 const VALIDITY = `${MACHINE}commands/level.ts`;
 const RULES = `${MACHINE}commands/level-rules.ts`;
 const OLD_RECORDS = `${MACHINE}old-records/`;

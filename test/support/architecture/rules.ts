@@ -15,9 +15,10 @@ const LAYERS: readonly (readonly string[])[] = [
   ['base/time'],
   ['base/state'],
   ['consensus/raft'],
-  ['consensus/storage', 'consensus/transport', 'consensus/tasks'],
+  ['consensus/storage', 'consensus/transport'],
   ['consensus/node'],
   ['consensus/etcd'],
+  ['domain'],
   ['prompts', 'views'],
   ['definitions/agents', 'definitions/hooks'],
   ['definitions/task-file'],
@@ -162,7 +163,7 @@ const PURE_FOLDERS = [
   'base/errors',
   'base/protocol',
   'consensus/raft',
-  'consensus/tasks',
+  'domain',
   'prompts',
   'work/attempt/machine',
   'runs/host/machine',
@@ -346,6 +347,7 @@ function forbiddenBetweenFolders(from: string, target: string): string | undefin
   if (here === there || layer === undefined || targetLayer === undefined) return undefined;
   if (targetLayer > layer) return `${there} is above ${here}`;
   if (here === COMPOSE) return undefined;
+  if (here === 'domain' && there?.startsWith('consensus/')) return 'the domain does not depend on how it is replicated';
   if (here === 'surfaces/cli' && FRONT_DOOR.test(target)) return undefined;
   if (targetLayer === layer) return `${here} and ${there} are in the same layer`;
   if (there === 'consensus/raft' && layer >= SIBLING_LAYER) return 'surfaces and siblings see the log through swarm/';

@@ -12,7 +12,7 @@ const INTERNALS = [
   'src/runs/read/run-log.ts',
   'src/runs/read/run-store.ts',
   'src/runs/read/stopped-log.ts',
-  'src/consensus/tasks/task/task-lookup.ts',
+  'src/domain/task/task-lookup.ts',
 ];
 const INTERNAL_NAMES = ['chooseScope', 'clientOfRun', 'findRun', 'queryRuns', 'run.log'];
 

@@ -1,6 +1,6 @@
-import { noTasks } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { lintAgent } from '#definitions/agents/load.ts';
+import { noTasks } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { TaskHistory, WorkEntry } from '#work/executors/history.ts';
 import type { Checkpoint, Execution, SavedTurn, SwarmTools } from '#work/executors/port.ts';
 import { PATH } from '../shell/playground.ts';

@@ -1,4 +1,4 @@
-import type { Note } from '#consensus/tasks/task/note.ts';
+import type { Note } from '#domain/task/note.ts';
 import { AttemptInbox } from '#work/attempt/lease/comments.ts';
 
 export interface TestInbox {

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { type Command, type Ended, eventually, json, openProject, type Project } from '../process/harness.ts';
 import { TestRepository, write } from '../worktree/repository.ts';
 import type { GitHubModel, Job, Posted } from './github-model.ts';

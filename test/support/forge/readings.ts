@@ -1,6 +1,6 @@
 /** Values of the port, for the tests that need no server. */
 
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import type { Check, Comment, PullRequestState } from '#integrations/forge.ts';
 
 export const HEAD = 'a'.repeat(40);

@@ -1,7 +1,7 @@
 /** Random histories of a team, and what must hold after any history. */
 import { expect } from 'vitest';
 import { createRandom } from '#consensus/raft/random.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import { EVENTS, type History, MOMENTS, Team, THANKS } from './team.ts';
 
 type Event = History[number][1];

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 import { externalError } from '#base/errors/errors.ts';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import type { Comment } from '#integrations/forge.ts';
 import { splitBlocks } from '#prompts/blocks.ts';
 import { followPullRequest } from '#runs/follow/start.ts';

@@ -1,6 +1,6 @@
 /** The guarantees of the merge queue, checked on a real repository. */
 import { expect } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { Project } from '../process/harness.ts';
 import { journal } from './steps.ts';
 

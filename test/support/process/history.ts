@@ -3,10 +3,10 @@ import { type Entry, majority } from '#base/protocol/state.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import type { ClusterId, NodeId } from '#base/values/ids.ts';
 import { openWal } from '#consensus/storage/wal.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 
 interface Refusal {

@@ -1,6 +1,6 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { eventually } from './harness.ts';
 

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type SwarmFolder, swarmFolder } from '#base/state/state-layout.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';

@@ -1,6 +1,6 @@
 /** What every surface can do with a run. The CLI, MCP, the API and the board each pass it through their own driver. */
 import { expect, test } from 'vitest';
-import { isSettled, TASK_STATES } from '#consensus/tasks/task/task.ts';
+import { isSettled, TASK_STATES } from '#domain/task/task.ts';
 import { eventually, openProject, type Project } from '../process/harness.ts';
 import { TestRepository } from '../worktree/repository.ts';
 

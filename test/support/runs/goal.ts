@@ -1,5 +1,5 @@
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { type Ended, eventually, killAll, openProject, type Project } from '../process/harness.ts';
 import { TestRepository } from '../worktree/repository.ts';
 

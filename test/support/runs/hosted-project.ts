@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, onTestFinished, vi } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { type StartContext, UNATTENDED } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import type { RunReport } from '#runs/host/report.ts';

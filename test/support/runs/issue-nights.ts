@@ -1,7 +1,7 @@
 /** The nights of a backlog without processes: the selection of `plan`, a real repository, and GitHub's schema. */
 
-import { type ItemPull, withPullRequests } from '#consensus/tasks/run/item-pulls.ts';
-import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
+import { type ItemPull, withPullRequests } from '#domain/item/pulls.ts';
+import { markReverted, revertSourceOf } from '#domain/task/reverts.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { describeChanges } from '#runs/planning/earlier-change.ts';
@@ -12,10 +12,10 @@ import { listRemarks, listToldAttempts } from '#runs/planning/issue-threads.ts';
 import { toCloneHistory } from '#runs/read/issue-attempts.ts';
 import { readIssueRecords } from '#runs/read/issue-records.ts';
 import { laterRevertsAmong } from '#runs/read/later-reverts.ts';
+import { RUN, TASK } from '../domain/ended-task.ts';
 import { GitHubModel, type Pull } from '../forge/github-model.ts';
 import { ghOf } from '../forge/github-server.ts';
 import type { MockIssue } from '../forge/issue-resolvers.ts';
-import { RUN, TASK } from '../tasks/ended-task.ts';
 import { TestRepository, write } from '../worktree/repository.ts';
 
 const MINUTE = 60_000;

@@ -1,6 +1,6 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { json, openProject, type Project } from '../process/harness.ts';
 import { read, TestRepository } from '../worktree/repository.ts';
 

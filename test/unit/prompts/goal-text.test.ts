@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_ISSUE_BYTES } from '#base/limits/tasks.ts';
-import { listRelatedItems } from '#consensus/tasks/goal/related-items.ts';
+import { listRelatedItems } from '#domain/item/related.ts';
 import { goalForItems, goalForPlanner, itemsForTask } from '#prompts/goal-text.ts';
 import { formatIssue, introduceIssues, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { withReplies } from '#runs/planning/specification.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Note, NoteKind } from '#consensus/tasks/task/note.ts';
+import type { Note, NoteKind } from '#domain/task/note.ts';
 import { type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
 import type { ReviewOrder } from '#work/attempt/reviewer/port.ts';
 

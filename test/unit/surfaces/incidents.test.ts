@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { summaryOf } from '#surfaces/api/run-handle.ts';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
-import { ShownQueue } from '../../support/tasks/shown-queue.ts';
+import { ShownQueue } from '../../support/domain/shown-queue.ts';
 
 const incidents = [{ kind: 'takeover', at: 0, from: 'laptop', to: 'server' }] as const;
 

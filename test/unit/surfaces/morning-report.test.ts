@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
 import { creationOptions } from '#integrations/gitlab/options.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { type RunReport, reportJson } from '#runs/host/report.ts';
@@ -9,9 +9,9 @@ import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { historyLines } from '#surfaces/cli/view/runs.ts';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';
-import { TASK } from '../../support/tasks/ended-task.ts';
-import { type FindingCounts, nightRun } from '../../support/tasks/night-run.ts';
-import { ShownQueue } from '../../support/tasks/shown-queue.ts';
+import { TASK } from '../../support/domain/ended-task.ts';
+import { type FindingCounts, nightRun } from '../../support/domain/night-run.ts';
+import { ShownQueue } from '../../support/domain/shown-queue.ts';
 
 const VIEW = { command: 'raft-manager', now: 0, hasNewPlan: false };
 const NIGHT = nightRun(4);

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { listDescribedAttempts } from '#integrations/pull-request/described-attempts.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { writeDueDigest } from '#runs/host/digest.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
 import { listIssueRows } from '#views/closing/table.ts';
-import { BacklogLog } from '../../support/tasks/backlog-log.ts';
+import { BacklogLog } from '../../support/domain/backlog-log.ts';
 
 const CONCERNS = [
   '[regression, high, security] i1: A long code takes seconds.',

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import type { Evidence, Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import { findingsOfTask } from '#domain/findings/collect.ts';
+import { isOpenFinding } from '#domain/findings/finding.ts';
+import type { Evidence, Hold, Review } from '#domain/task/evidence.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { runArchivesLines } from '#views/archived-files.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { messagedTasks } from '#views/goal-report.ts';
-import { mergedTask, REVIEW } from '../../support/tasks/evidence.ts';
+import { mergedTask, REVIEW } from '../../support/domain/evidence.ts';
 
 const hold = (kind: Hold['kind']): Hold => ({ kind, text: `a hold of kind ${kind}` });
 const [WEAKENED, SECRET, UNREVIEWED] = [hold('weakened'), hold('content'), hold('review')];

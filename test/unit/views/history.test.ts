@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { describeTask, diffstatText } from '#views/history.ts';
-import { TASK } from '../../support/tasks/ended-task.ts';
+import { TASK } from '../../support/domain/ended-task.ts';
 
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 100, costMicros: 1_500_000 };
 const result = { status: 'done', summary: 'Did a.\n\nAfter a follow-up:\nDid b.' } as const;

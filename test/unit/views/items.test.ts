@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withLaterRun } from '#consensus/tasks/goal/later-outcomes.ts';
+import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { withLaterItems } from '#runs/read/later-items.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
@@ -7,7 +7,7 @@ import { goalView } from '#surfaces/mcp/goal-view.ts';
 import { closingLines } from '#views/fixed-issues.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { reportParts } from '#views/report.ts';
-import { BacklogLog } from '../../support/tasks/backlog-log.ts';
+import { BacklogLog } from '../../support/domain/backlog-log.ts';
 
 const QUESTION = `${'Which of the many inputs fails? '.repeat(20)}I recommend asking.`;
 const CHANGES = Array.from(

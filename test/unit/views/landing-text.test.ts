@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import type { BaseRefusal, Delivery, Finding, LandingFacts, LandingOutcome, Refusal } from '#views/landing-outcome.ts';
 import { landingLines, notLandedText } from '#views/landing-text.ts';
 

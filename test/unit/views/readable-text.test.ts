@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { commandText, evidenceLines } from '#views/evidence-text.ts';
 import { describeTask } from '#views/history.ts';
-import { TASK } from '../../support/tasks/ended-task.ts';
+import { TASK } from '../../support/domain/ended-task.ts';
 
 test.each([
   { why: 'a script', command: "if a; then\n\techo 'b'\nfi\n", text: "if a; then ↵ echo 'b' ↵ fi" },

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { levelOf } from '#domain/commands/level.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { reportSections, taskSections } from '#views/report.ts';
-import { mergedTask, REVIEW } from '../../support/tasks/evidence.ts';
-import { GoalLog } from '../../support/tasks/goal-log.ts';
+import { mergedTask, REVIEW } from '../../support/domain/evidence.ts';
+import { GoalLog } from '../../support/domain/goal-log.ts';
 
 const FINDINGS = {
   defects: [{ summary: 'Wrong sum', evidence: 'ran it' }],

@@ -11,8 +11,8 @@ import { closingLines } from '#views/fixed-issues.ts';
 import { describeRun } from '#views/history.ts';
 import { listResultFindings } from '#views/removed-work.ts';
 import { reportParts } from '#views/report.ts';
-import { BacklogLog } from '../../support/tasks/backlog-log.ts';
-import { TASK } from '../../support/tasks/ended-task.ts';
+import { BacklogLog } from '../../support/domain/backlog-log.ts';
+import { TASK } from '../../support/domain/ended-task.ts';
 
 const VIEW = { command: 'raft-manager', now: 0, hasNewPlan: false };
 const RUN = new BacklogLog().run('r');

@@ -2,8 +2,8 @@
 
 import { invariant } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { budgetedUsage, limitsOfRun, type RunJson } from '#consensus/tasks/run/run.ts';
-import { exhaustion, limitsLeft, NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { budgetedUsage, limitsOfRun, type RunJson } from '#domain/run/run.ts';
+import { exhaustion, limitsLeft, NO_USAGE } from '#domain/task/usage.ts';
 import { DIGEST_RULES } from '#prompts/digest.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { loadRosterAgents } from '#swarm/data-dir/node-agents.ts';

@@ -21,7 +21,7 @@ import {
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { isRetriable } from '#base/time/request-retry.ts';
 import { clip } from '#base/values/text.ts';
-import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import type { RunFence } from '#domain/commands/command.ts';
 import type { FoundRun, HostStepValue } from '../steps.ts';
 import type {
   Alarm,

@@ -1,7 +1,7 @@
 /** The state of a run's host, the steps that it asks for, and the events that advance it. */
 
 import type { SwarmError } from '#base/errors/errors.ts';
-import type { RunFence } from '#consensus/tasks/commands/command.ts';
+import type { RunFence } from '#domain/commands/command.ts';
 import type { HostAction, HostReport, HostStepValue } from '../steps.ts';
 
 /**

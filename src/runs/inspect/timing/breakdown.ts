@@ -2,7 +2,7 @@
 
 import type { Activity } from '#base/state/timeline.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { isFinished } from '#consensus/tasks/task/task.ts';
+import { isFinished } from '#domain/task/task.ts';
 import { TIME_PARTS, type TimePart } from '#views/timing.ts';
 import { type CriticalPath, HANDOVER_MS, type Leg } from './critical-path.ts';
 import type { ClosedTimeline, Interval, RecordedRun } from './periods.ts';

@@ -2,7 +2,7 @@
 
 import type { Activity } from '#base/state/timeline.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
+import type { AttemptJson, TaskJson } from '#domain/task/task.ts';
 import type { ClosedTimeline, Interval } from './periods.ts';
 
 /** An attempt, up to the time at which the path leaves it. */

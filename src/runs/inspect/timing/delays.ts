@@ -2,8 +2,8 @@
 import { type Period, readTimeline, timelinePath } from '#base/state/timeline.ts';
 import { elapsed } from '#base/values/duration.ts';
 import { listText } from '#base/values/text.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { closeTimeline, type Interval, type RecordedRun } from './periods.ts';
 
 const MAX_NAMED_TASKS = 3;

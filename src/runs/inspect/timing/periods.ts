@@ -1,7 +1,7 @@
 /** Completes a timeline with what the log knows. Pure. */
 import type { Period } from '#base/state/timeline.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 
 export interface RecordedRun {
   readonly run: Pick<RunJson, 'base' | 'createdAt' | 'endedAt' | 'incidents' | 'state'>;

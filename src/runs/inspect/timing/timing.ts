@@ -1,7 +1,7 @@
 /** Tells where the time of a run went. No swarm needs to be running. */
 import { ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { readTimeline, timelinePath } from '#base/state/timeline.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { RunTiming } from '#views/timing.ts';
 import type { NamedRun } from '../../project/run.ts';
 import { settingsOf } from '../../record/settings.ts';

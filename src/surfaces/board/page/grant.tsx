@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { GRANT_SCOPES } from '#consensus/tasks/task/denial.ts';
+import { GRANT_SCOPES } from '#domain/task/denial.ts';
 import type { OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
 import { visible } from './format.ts';

@@ -1,6 +1,6 @@
 /** The checks and comments of the pull request that a run follows. */
 import type { JSX } from 'preact';
-import type { CheckState, CommentState, FollowItems, FollowStatus } from '#consensus/tasks/run/follow.ts';
+import type { CheckState, CommentState, FollowItems, FollowStatus } from '#domain/run/follow.ts';
 import { followNeedsUser, followSummary, ITEM_TEXTS, itemCountsText } from '#views/follow.ts';
 import { Fold } from './fold.tsx';
 import { capitalized, visible } from './format.ts';

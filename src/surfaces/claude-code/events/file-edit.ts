@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { hasCode } from '#base/errors/errors.ts';
 import { realPathOf } from '#base/shell/files.ts';
-import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { mayMean } from '#domain/machine/glob.ts';
 import { type OtherProject, pathFrom, surroundingsOf } from '#swarm/data-dir/discovery.ts';
 import { swarmsOf } from '#swarm/data-dir/state-folder.ts';
 import { denialReason } from '../context-text.ts';

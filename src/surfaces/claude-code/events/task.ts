@@ -2,7 +2,7 @@ import { sha256Of } from '#base/shell/digest.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import { isId } from '#base/values/ids.ts';
 import { asData } from '#base/values/text.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { awaitsMerge, completeEntry, findTask, findUnavailableTask } from '#runs/act/task-list-entry.ts';
 import { hasPaused, listClaimants, listSubagents, noteTeammate, offerOnce } from '#swarm/data-dir/claude-session.ts';
 import { changeTaskList, readTaskList, type TaskList, type TaskListEntry } from '#swarm/data-dir/claude-task-list.ts';

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { isNothing } from '#consensus/tasks/task/usage.ts';
+import { isNothing } from '#domain/task/usage.ts';
 import { readProjectCosts } from '#runs/inspect/costs.ts';
 import {
   type CostRow,

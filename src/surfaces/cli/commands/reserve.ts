@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { newId } from '#base/shell/random-id.ts';
 import { present } from '#base/values/present.ts';
-import type { ReserveCommand } from '#consensus/tasks/commands/command.ts';
+import type { ReserveCommand } from '#domain/commands/command.ts';
 import { changeTask } from '#runs/act/change-task.ts';
 import { parseTime, type ReachOptions, withReach } from '../options.ts';
 import { printResult, tableLines } from '../reach.ts';

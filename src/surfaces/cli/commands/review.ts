@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
-import type { Choice } from '#consensus/tasks/task/decision.ts';
-import { GRANT_SCOPES } from '#consensus/tasks/task/denial.ts';
+import type { Choice } from '#domain/task/decision.ts';
+import { GRANT_SCOPES } from '#domain/task/denial.ts';
 import { detachOption, type RunChoice, runOption, TASK_NAME, withReach } from '../options.ts';
 import { textOf } from '../task-requests.ts';
 

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
-import { RUN_STATES, type RunJson, type RunState } from '#consensus/tasks/run/run.ts';
+import { RUN_STATES, type RunJson, type RunState } from '#domain/run/run.ts';
 import type { LandOptions } from '#runs/act/land-ended.ts';
 import type { ResumeOptions } from '#runs/prepare/resume.ts';
 import { planResume } from '#runs/prepare/resume.ts';

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { hasCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_PLAN_FILE, type SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
-import { noTasks } from '#consensus/tasks/task/task.ts';
+import { noTasks } from '#domain/task/task.ts';
 import { type Agenda, readAgenda } from '#runs/inspect/agenda.ts';
 import { Project } from '#runs/project/project.ts';
 import { publicRun } from '#runs/read/public-run.ts';

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '#consensus/tasks/task/usage.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { hasLimits, isBound, type UsageLimits, usdOf, usdText } from '#domain/task/usage.ts';
 import { changeBudget, retryWithoutLimit } from '#runs/act/budget.ts';
 import type { Project } from '#runs/project/project.ts';
 import {

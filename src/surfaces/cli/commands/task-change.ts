@@ -1,9 +1,9 @@
 import { Argument, Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
-import { PRIORITIES, type Priority, type TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { PRIORITIES, type Priority, type TaskCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { changeTask } from '#runs/act/change-task.ts';
 import { checkSender } from '#runs/record/own-work.ts';
 import { warn } from '../exit.ts';

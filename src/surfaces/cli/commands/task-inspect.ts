@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { present } from '#base/values/present.ts';
-import { TASK_STATES, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { TASK_STATES, type TaskJson } from '#domain/task/task.ts';
 import { readFailedOutput } from '#runs/inspect/transcript.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';

@@ -1,8 +1,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { isSettled, type TaskJson } from '#domain/task/task.ts';
 import { taskAfter } from '#runs/inspect/progress.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
 import type { Project } from '#runs/project/project.ts';

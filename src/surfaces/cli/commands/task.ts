@@ -1,12 +1,12 @@
 import { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { renameTask } from '#consensus/tasks/task/task-id.ts';
 import { mayBeSet } from '#definitions/hooks/environment.ts';
 import { EXECUTION } from '#definitions/task-file/execution-keys.ts';
 import { type Fields, KEYS, keyOptionsOf, namesOf, pickFields, TASK_KEYS } from '#definitions/task-file/fields.ts';
 import type { InlineTask } from '#definitions/task-file/inline-tasks.ts';
 import { TASK_ONLY } from '#definitions/task-file/keys.ts';
+import { renameTask } from '#domain/task/task-id.ts';
 import { Project } from '#runs/project/project.ts';
 import type { WorktreeOptions } from '#runs/submit/worktree-plan.ts';
 import { idSeenFrom } from '#swarm/client/run-view.ts';

@@ -1,9 +1,9 @@
 /** What will apply to a run, taken from the validated run and not from the flags. */
 
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { SANDBOX_MODES, type SandboxMode } from '#consensus/tasks/task/sandbox.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
-import { usdText } from '#consensus/tasks/task/usage.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { SANDBOX_MODES, type SandboxMode } from '#domain/task/sandbox.ts';
+import { isPrompt } from '#domain/task/task.ts';
+import { usdText } from '#domain/task/usage.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { loadWorkers } from '#swarm/data-dir/node-agents.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';

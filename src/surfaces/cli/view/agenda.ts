@@ -1,10 +1,10 @@
 /** The output of `status`: the runs, what needs the user, and the next command. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import { isPassing } from '#consensus/tasks/goal/goal.ts';
-import { awaitsLanding, type RunJson } from '#consensus/tasks/run/run.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isOpenFinding } from '#domain/findings/finding.ts';
+import { isPassing } from '#domain/goal/goal.ts';
+import { awaitsLanding, type RunJson } from '#domain/run/run.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { type Agenda, reportedRun } from '#runs/inspect/agenda.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { countKinds } from '#views/finding-text.ts';

@@ -1,5 +1,5 @@
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { costText, tokenCountText, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { costText, tokenCountText, type Usage } from '#domain/task/usage.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import type { CostRow, Grouping } from '#views/cost-rows.ts';
 import { wholeCostText } from '#views/whole-cost.ts';

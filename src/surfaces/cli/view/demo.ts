@@ -3,8 +3,8 @@
 import { isConflictReason } from '#base/errors/reasons.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { isMerging, isSettled, type TaskJson } from '#consensus/tasks/task/task.ts';
+import { findingsOfTask } from '#domain/findings/collect.ts';
+import { isMerging, isSettled, type TaskJson } from '#domain/task/task.ts';
 import type { DemoEvent, DemoResult } from '#runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';

@@ -2,12 +2,12 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { counted, firstItems } from '#base/values/text.ts';
-import { isLeftOut } from '#consensus/tasks/goal/item.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import { awaitsLanding, hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { choicesOf } from '#consensus/tasks/task/decision.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import { isLeftOut } from '#domain/item/item.ts';
+import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
+import { choicesOf } from '#domain/task/decision.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId, fullIdOf } from '#domain/task/task-id.ts';
 import { thenFollow } from '#runs/read/following.ts';
 import { causeLines, isInCause } from '#views/cause-text.ts';
 import { endingLines as agentLines, namesText } from '#views/evidence-text.ts';

@@ -1,6 +1,6 @@
 /** The lists of a report and the evidence of tasks, for the HTML report. */
 
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { formatCommits } from '#views/item-report.ts';
 import type { ReportList } from '#views/report.ts';

@@ -2,7 +2,7 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { summarizeEvidence } from '#views/evidence-summary.ts';
 import { commandText, type EvidenceLine, namesText } from '#views/evidence-text.ts';
 import { wrapLines } from './wrap.ts';

@@ -1,8 +1,8 @@
 /** The state of a followed pull request, for a terminal. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import type { CheckState, CommentState, FollowItems, FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { CheckState, CommentState, FollowItems, FollowStatus } from '#domain/run/follow.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { followStateText, ITEM_TEXTS, itemCountsText, mergeText } from '#views/follow.ts';
 import { wholeCostLines } from './costs.ts';
 import { section } from './task-record.ts';

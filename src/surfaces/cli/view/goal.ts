@@ -1,11 +1,11 @@
 /** The goal of a run and the decisions on its check, for a terminal. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { goalHeadline, goalTitle, reproducedFaults } from '#views/goal-report.ts';
 import { reportParts } from '#views/report.ts';
 import { detailedSections } from './report-lists.ts';

@@ -2,8 +2,8 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { oneLine } from '#base/values/text.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { fullIdOf } from '#domain/task/task-id.ts';
 import { causeLines } from '#views/cause-text.ts';
 import type { FrameSize } from './live-screen.ts';
 import { cut, width } from './table.ts';

@@ -1,5 +1,5 @@
 /** Turns changes within the state of a task into few events: one for a batch, and one for each reason of a delay. */
-import { isMerging, isSettled, type TaskJson, type WorkPhase } from '#consensus/tasks/task/task.ts';
+import { isMerging, isSettled, type TaskJson, type WorkPhase } from '#domain/task/task.ts';
 
 export interface Batched {
   readonly taskId: string;

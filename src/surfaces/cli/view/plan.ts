@@ -1,8 +1,8 @@
 /** A plan as the user sees it before deciding to run it. Titles and prompts come from a model. */
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
-import { costText, isNothing } from '#consensus/tasks/task/usage.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
+import { costText, isNothing } from '#domain/task/usage.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
 import { describeUncheckedCi } from '#runs/config/detect/ci-checks.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';

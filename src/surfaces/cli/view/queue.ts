@@ -2,8 +2,8 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { listText } from '#base/values/text.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { currentNotices, listLabel, QUEUE_LISTS, queueSummary } from '#views/queue-text.ts';
 
 const MAX_IDS = 8;

@@ -2,7 +2,7 @@
 
 import { plain } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
-import { costText, tokensOf } from '#consensus/tasks/task/usage.ts';
+import { costText, tokensOf } from '#domain/task/usage.ts';
 import { listLabel } from '#views/queue-text.ts';
 import type { FrameSize } from './live-screen.ts';
 import { needLines } from './needs-frame.ts';

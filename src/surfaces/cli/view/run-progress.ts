@@ -1,11 +1,11 @@
 import { plainLines } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { submissionStatus } from '#consensus/tasks/task/submission-gate.ts';
-import { isMerging, type TaskJson, type TaskState } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import { submissionStatus } from '#domain/task/submission-gate.ts';
+import { isMerging, type TaskJson, type TaskState } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import { countStates, sumUsage } from '#runs/host/report.ts';
 import { type Leadership, NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
 import { relativeTo } from '#runs/read/relative-paths.ts';

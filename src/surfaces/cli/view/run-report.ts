@@ -2,13 +2,13 @@
 
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { firstItems } from '#base/values/text.ts';
-import { baseFailureNotice } from '#consensus/tasks/queue/queue-record.ts';
-import { canProgress } from '#consensus/tasks/run/completion.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskJson, TaskState } from '#consensus/tasks/task/task.ts';
-import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import { baseFailureNotice } from '#domain/queue/queue-record.ts';
+import { canProgress } from '#domain/run/completion.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskJson, TaskState } from '#domain/task/task.ts';
+import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '#domain/task/usage.ts';
 import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/report.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';

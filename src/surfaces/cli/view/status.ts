@@ -2,18 +2,10 @@ import { type Configuration, isJoint } from '#base/protocol/state.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { durationText } from '#base/values/duration.ts';
 import type { EtcdHealth } from '#consensus/etcd/port.ts';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { countsText, type TaskJson } from '#consensus/tasks/task/task.ts';
-import {
-  costText,
-  isNothing,
-  microsOf,
-  tokenCountText,
-  tokensOf,
-  type Usage,
-  usdText,
-} from '#consensus/tasks/task/usage.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { countsText, type TaskJson } from '#domain/task/task.ts';
+import { costText, isNothing, microsOf, tokenCountText, tokensOf, type Usage, usdText } from '#domain/task/usage.ts';
 import type { BlackboardJson } from '#siblings/crdt-synchronizer/operation.ts';
 import { holdLines } from '#swarm/client/account-holds.ts';
 import type { ClusterStatus, NodeJson } from '#swarm/client/status.ts';

@@ -1,11 +1,11 @@
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
-import { findOwnCommit, type MergedPart } from '#consensus/tasks/task/division.ts';
-import type { Note } from '#consensus/tasks/task/note.ts';
-import type { AttemptJson, TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
-import { costText, microsOf, usdText } from '#consensus/tasks/task/usage.ts';
+import { findOwnCommit, type MergedPart } from '#domain/item/division.ts';
+import type { Note } from '#domain/task/note.ts';
+import type { AttemptJson, TaskDetail, TaskJson } from '#domain/task/task.ts';
+import { fullIdOf } from '#domain/task/task-id.ts';
+import { costText, microsOf, usdText } from '#domain/task/usage.ts';
 import { archiveText } from '#views/archived-files.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { hasFailureOutput } from '#views/failed-verification.ts';

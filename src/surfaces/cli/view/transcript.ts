@@ -1,7 +1,7 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { costText } from '#consensus/tasks/task/usage.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { costText } from '#domain/task/usage.ts';
 import type { AttemptTranscript, TaskTranscript } from '#runs/inspect/transcript.ts';
 import { agentAndMachine, missingTranscriptText } from '#views/machines.ts';
 

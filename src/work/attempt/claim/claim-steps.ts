@@ -3,7 +3,7 @@
 import { invariant } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
+import type { AttemptResult } from '#domain/commands/command.ts';
 import { CLAIM_TEXTS, joinedMessage, withMarkers } from '#prompts/feedback.ts';
 import { commitOf } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';

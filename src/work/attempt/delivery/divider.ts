@@ -1,8 +1,8 @@
 /** Divides the change of a task into its items while the gate examines it. No failure here affects the attempt. */
 
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import type { ItemDivision } from '#consensus/tasks/task/division.ts';
-import { undividedNote, undividedReason } from '#consensus/tasks/task/division.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import type { ItemDivision } from '#domain/item/division.ts';
+import { undividedNote, undividedReason } from '#domain/item/division.ts';
 import { readClaims } from '../../executors/results/item-answer.ts';
 import { listWorkedItems } from '../../worktree/commit/closing-keywords.ts';
 import type { Range } from '../../worktree/diff/review-diff.ts';

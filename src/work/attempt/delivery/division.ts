@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
-import type { ItemDivision, PlannedPart } from '#consensus/tasks/task/division.ts';
-import type { AmendableCommit, TaskItem } from '#consensus/tasks/task/planned.ts';
+import type { ItemDivision, PlannedPart } from '#domain/item/division.ts';
+import type { AmendableCommit, TaskItem } from '#domain/task/planned.ts';
 import type { DivisionBrief } from '#prompts/division.ts';
 import { DIVISION_RULES, divisionMessage } from '#prompts/division.ts';
 import { goalForTask } from '#prompts/goal-text.ts';

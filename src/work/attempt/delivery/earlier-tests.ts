@@ -10,8 +10,8 @@ import { sha256Of } from '#base/shell/digest.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import { clip, counted, listText } from '#base/values/text.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
-import type { EarlierTests } from '#consensus/tasks/task/evidence.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
+import type { EarlierTests } from '#domain/task/evidence.ts';
 import { outputTail } from '#prompts/blocks.ts';
 import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import {

@@ -4,11 +4,11 @@
  */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { checkKey } from '#consensus/tasks/queue/check-key.ts';
-import { isWaiting } from '#consensus/tasks/queue/merge-policy.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import { checkKey } from '#domain/queue/check-key.ts';
+import { isWaiting } from '#domain/queue/merge-policy.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import type { CheckedTask, QueueView } from '#domain/queue/queue-view.ts';
 import { GitWorkspace } from '../../merge-queue/git-workspace.ts';
 import { mayDependOnTasks } from '../../merge-queue/test-references.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';

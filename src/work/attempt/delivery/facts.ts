@@ -1,6 +1,6 @@
 /** Reads what `resume` decides on. A fact that costs a run of git is read only if it can matter. */
 
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { commitOf, gitIn } from '../../git/place.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';
 import { readRecord } from '../../worktree/record/record.ts';

@@ -3,9 +3,9 @@
 import { ifCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
-import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
-import type { EarlierTests, Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import { isReviewUpToDate } from '#consensus/tasks/task/review.ts';
+import { CI_SOURCE } from '#domain/run/follow.ts';
+import type { EarlierTests, Hold, Review } from '#domain/task/evidence.ts';
+import { isReviewUpToDate } from '#domain/task/review.ts';
 import { findResolvedDocuments } from '../../checks/documentation.ts';
 import type { RemovedTests } from '../../checks/weakened/author-tests.ts';
 import { findWeakenedChecks } from '../../checks/weakened/find.ts';

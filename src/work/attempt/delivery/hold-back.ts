@@ -4,7 +4,7 @@ import { heldBackReason } from '#base/errors/reasons.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { machineName } from '#base/shell/machine-name.ts';
 import { clip, firstItems } from '#base/values/text.ts';
-import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
+import { protectedListOf } from '#domain/task/task-list.ts';
 import { heldBackText } from '#prompts/feedback.ts';
 import type { Described, Finding } from '../../checks/held/inspector.ts';
 import { screenCommit } from '../../checks/held/screen.ts';

@@ -2,7 +2,7 @@
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskItem } from '#consensus/tasks/task/planned.ts';
+import type { TaskItem } from '#domain/task/planned.ts';
 import { settingsAt } from '../../git/place.ts';
 import type { ReferencedItem } from '../../worktree/commit/closing-keywords.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';

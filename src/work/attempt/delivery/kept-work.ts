@@ -1,7 +1,7 @@
 /** Remembers work that only a failing base keeps from being merged, because a retry drops the rejection from the log. */
 
 import { sha256Of } from '#base/shell/digest.ts';
-import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
+import { hasMessageAfter } from '#domain/task/note.ts';
 import { changeRecord, type WorktreeRecord } from '../../worktree/record/record.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';
 

@@ -4,7 +4,7 @@
  * claimant submits from a new process each time.
  */
 
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rejection } from '#domain/commands/queue-command.ts';
 import { treeOf, type Worktree } from '../../git/place.ts';
 import { changeRecord, readRecord } from '../../worktree/record/record.ts';
 

@@ -1,8 +1,8 @@
-/** An attempt's part in repairing conflicts one at a time; see `consensus/tasks/queue/repair-turns.ts`. */
+/** An attempt's part in repairing conflicts one at a time; see `domain/queue/repair-turns.ts`. */
 
 import { MAX_LINE_CHARS, MAX_REQUEST_FILES } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rejection, RequestedWork } from '#domain/commands/queue-command.ts';
 import { Objects } from '../../git/objects.ts';
 import { isMergedInto, type RunPlace } from '../../git/place.ts';
 import type { ActiveAttempt } from '../open-attempt.ts';

@@ -3,8 +3,8 @@
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { pathShortener } from '#base/shell/machine-paths.ts';
 import { present } from '#base/values/present.ts';
-import type { PlannedPart } from '#consensus/tasks/task/division.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { PlannedPart } from '#domain/item/division.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { openInspector } from '../../checks/held/screen.ts';
 import { Objects } from '../../git/objects.ts';
 import type { ReferencedItem } from '../../worktree/commit/closing-keywords.ts';

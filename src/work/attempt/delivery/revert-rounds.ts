@@ -3,7 +3,7 @@
 import { ifBadInput } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { listRevertedCommits } from '#consensus/tasks/task/reverts.ts';
+import { listRevertedCommits } from '#domain/task/reverts.ts';
 import { revertConflictText } from '#prompts/feedback.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { commitOf, gitIn } from '../../git/place.ts';

@@ -2,7 +2,7 @@
 
 import { isSystemError, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
+import type { WorktreeResult } from '#domain/task/worktree.ts';
 import type { Worktree } from '../../git/place.ts';
 import { archiveWork } from '../../worktree/files/archive.ts';
 

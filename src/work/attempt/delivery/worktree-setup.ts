@@ -2,7 +2,7 @@
 import { lstatSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { present } from '#base/values/present.ts';
-import type { Failure } from '#consensus/tasks/queue/merge-policy.ts';
+import type { Failure } from '#domain/queue/merge-policy.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { checkSetup } from '../../merge-queue/check.ts';
 import type { CheckOutcome } from '../../merge-queue/port.ts';

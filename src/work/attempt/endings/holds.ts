@@ -3,8 +3,8 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
 import { clip, shortened } from '#base/values/text.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '#consensus/tasks/task/evidence.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import { type Approval, type EarlierTests, HOLD_KINDS, type Hold } from '#domain/task/evidence.ts';
 
 export function holdOf(kind: Hold['kind'], text: string): Hold {
   return { kind, text: clip(text, MAX_LINE_CHARS) };

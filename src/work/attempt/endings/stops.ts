@@ -3,10 +3,10 @@
 import { MAX_LINE_CHARS, MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { shortened } from '#base/values/text.ts';
-import type { FailureCause } from '#consensus/tasks/task/cause.ts';
-import { grantableCommands } from '#consensus/tasks/task/denial.ts';
-import { visibleCommand } from '#consensus/tasks/task/visible-command.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
+import type { FailureCause } from '#domain/task/cause.ts';
+import { grantableCommands } from '#domain/task/denial.ts';
+import { visibleCommand } from '#domain/task/visible-command.ts';
 import { denialReason, wordsOf } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { type AttemptOutcome, type CheckFailure, outcomeOfRound, parked, reportOfRound } from '../outcome.ts';

@@ -2,8 +2,8 @@
 
 import { durationText } from '#base/values/duration.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { isPrompt, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import { isPrompt, type TaskRecord } from '#domain/task/task.ts';
 
 type TaskLog = Pick<TaskMachine, 'runs' | 'tasks'>;
 

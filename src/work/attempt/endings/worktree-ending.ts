@@ -5,12 +5,6 @@ import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import type { TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
-import type { Rejection, RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { joinClaims } from '#consensus/tasks/goal/item.ts';
-import { CI_SOURCE } from '#consensus/tasks/run/follow.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import {
   concernsIn,
   isStop,
@@ -18,6 +12,12 @@ import {
   readFinalMessage,
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
+import type { Rejection, RequestedWork } from '#domain/commands/queue-command.ts';
+import { joinClaims } from '#domain/item/item.ts';
+import { CI_SOURCE } from '#domain/run/follow.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { UNDECLARED_CHANGES_TEXT, unverifiedNoChangeText } from '#prompts/feedback.ts';
 import { wordsOf } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../../executors/port.ts';

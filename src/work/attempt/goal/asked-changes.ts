@@ -1,10 +1,10 @@
 /** Holds a tester to the rule that a change of behavior is a regression unless the user has asked for it. */
 
-import { type Finding, type FindingReport, isOpenFinding } from '#consensus/tasks/findings/finding.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { ACCEPTING_ANSWER, isItemAnswer } from '#consensus/tasks/goal/item.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
+import { type Finding, type FindingReport, isOpenFinding } from '#domain/findings/finding.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import { ACCEPTING_ANSWER, isItemAnswer } from '#domain/item/item.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { messagesTo } from '#domain/task/user-messages.ts';
 
 /** Whether a finding is an open behavior change without a quote of the user's words. */
 export type IsUnasked = (finding: Finding) => boolean;

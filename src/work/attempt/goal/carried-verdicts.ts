@@ -3,13 +3,13 @@
  * is copied into the new report, with the commit on which it was reached.
  */
 
-import { type Finding, isDamage, listFindingItems, needsRepair } from '#consensus/tasks/findings/finding.ts';
-import { type CriterionVerdict, type GoalCheck, isPassing, verdictWord } from '#consensus/tasks/goal/goal.ts';
-import { type ItemJson, isItemAnswer } from '#consensus/tasks/goal/item.ts';
-import { unbuiltParts } from '#consensus/tasks/goal/verdict.ts';
-import { isRevert } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { type Finding, isDamage, listFindingItems, needsRepair } from '#domain/findings/finding.ts';
+import { type CriterionVerdict, type GoalCheck, isPassing, verdictWord } from '#domain/goal/goal.ts';
+import { unbuiltParts } from '#domain/goal/verdict.ts';
+import { type ItemJson, isItemAnswer } from '#domain/item/item.ts';
+import { isRevert } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { TesterShare } from '#prompts/tester.ts';
 import { isDocumentPath } from '../../worktree/conflicts/documents.ts';
 import { isTestFile } from '../../worktree/files/test-files.ts';

@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { asData } from '#base/values/text.ts';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { type FindingReport, needsRepair } from '#consensus/tasks/findings/finding.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
+import { type FindingReport, needsRepair } from '#domain/findings/finding.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
 import { reportAnswers } from '../../executors/results/finding-answer.ts';
 import { matchUnasked } from './asked-changes.ts';

@@ -1,13 +1,13 @@
 /** Runs the earlier tests that tasks have left to the goal check, on the whole result. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { listDueTasks } from '#consensus/tasks/goal/due-tests.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { checkedTask } from '#consensus/tasks/queue/queue-view.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
-import type { TaskJson, TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { listDueTasks } from '#domain/goal/due-tests.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { checkedTask } from '#domain/queue/queue-view.ts';
+import type { TaskJson, TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { ANNOUNCEMENTS } from '#views/check-output.ts';
 import { type BlamePort, blameEarlierTests, type ResultCommit } from '../../checks/earlier-tests/blame.ts';
 import {

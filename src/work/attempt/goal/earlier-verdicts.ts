@@ -3,9 +3,9 @@
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { asData, clip, listText, shortened } from '#base/values/text.ts';
-import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
-import type { CriterionVerdict, GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { NO_DAMAGE } from '#domain/goal/damage.ts';
+import type { CriterionVerdict, GoalCheck } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import { type Blame, failingIn, type ResultCommit } from '../../checks/earlier-tests/blame.ts';
 import { failingAssertions } from '../../checks/failure-excerpts.ts';
 import { type AttemptOutcome, parked } from '../outcome.ts';

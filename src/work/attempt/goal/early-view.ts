@@ -4,18 +4,18 @@
  */
 
 import { present } from '#base/values/present.ts';
-import type { RequestedWork, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { isDamage } from '#consensus/tasks/findings/finding.ts';
-import { isPastCoder, listTasksOfArea, listTesterAreas } from '#consensus/tasks/goal/early-start.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { checkRounds } from '#consensus/tasks/goal/round.ts';
-import { reportOf } from '#consensus/tasks/goal/verdict.ts';
-import { isDecided } from '#consensus/tasks/queue/queue-record.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import { isMerging, type TaskRecord, withoutRequest } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { RequestedWork, StackedWork } from '#domain/commands/queue-command.ts';
+import { findingsOfTask } from '#domain/findings/collect.ts';
+import { isDamage } from '#domain/findings/finding.ts';
+import { isPastCoder, listTasksOfArea, listTesterAreas } from '#domain/goal/early-start.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import { checkRounds } from '#domain/goal/round.ts';
+import { reportOf } from '#domain/goal/verdict.ts';
+import { isDecided } from '#domain/queue/queue-record.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
+import { isMerging, type TaskRecord, withoutRequest } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { RoleFacts } from '#prompts/passages.ts';
 
 /** The commit that a tester or planner examines, with its own task and those of its run. */

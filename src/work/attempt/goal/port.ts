@@ -1,6 +1,6 @@
 /** What distinguishes the attempts of a tester and of a planner. */
 
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { RoleFacts } from '#prompts/passages.ts';
 import type { WorkEntry } from '../../executors/history.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';

@@ -2,16 +2,16 @@
 
 import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '#base/limits/tasks.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
-import { type FindingReport, readFindingIds } from '#consensus/tasks/findings/finding.ts';
-import type { ProposedTask } from '#consensus/tasks/goal/goal.ts';
-import { listWords } from '#consensus/tasks/goal/item.ts';
-import { proposalErrors, subjectOf } from '#consensus/tasks/goal/proposal.ts';
-import { listUntriedDamage, withoutStuckItems } from '#consensus/tasks/goal/referral.ts';
-import { isCheck } from '#consensus/tasks/goal/round.ts';
-import { normalisePattern } from '#consensus/tasks/machine/glob.ts';
-import { bareId, unusedId } from '#consensus/tasks/task/task-id.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
+import { isObject } from '#domain/commands/shape.ts';
+import { type FindingReport, readFindingIds } from '#domain/findings/finding.ts';
+import type { ProposedTask } from '#domain/goal/goal.ts';
+import { proposalErrors, subjectOf } from '#domain/goal/proposal.ts';
+import { listUntriedDamage, withoutStuckItems } from '#domain/goal/referral.ts';
+import { isCheck } from '#domain/goal/round.ts';
+import { listWords } from '#domain/item/item.ts';
+import { normalisePattern } from '#domain/machine/glob.ts';
+import { bareId, unusedId } from '#domain/task/task-id.ts';
 import type { RuntimeVersions } from '#prompts/passages.ts';
 import { damageRepairPrompt, REPAIR_FORMAT, REPAIR_RULES, repairMessage } from '#prompts/repair.ts';
 import type { ExecutionResult } from '../../executors/port.ts';

@@ -6,7 +6,7 @@ import type { outageOfError } from '#base/errors/outage.ts';
 import { sha256Of } from '#base/shell/digest.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { checkSetup } from '../../merge-queue/check.ts';
 import type { CheckOutcome } from '../../merge-queue/port.ts';

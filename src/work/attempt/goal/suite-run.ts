@@ -3,7 +3,7 @@
 import { isStepTimeout } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
+import type { CheckedTask } from '#domain/queue/queue-view.ts';
 import type { CheckOutcome, MergeWorkspace } from '../../merge-queue/port.ts';
 
 /** Where `verify` runs, and the task whose commands it has. */

@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import { present } from '#base/values/present.ts';
-import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
-import type { SandboxMode } from '#consensus/tasks/task/sandbox.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { isExecutorName, isPlainProgram } from '#definitions/agents/executor-name.ts';
+import type { AgentChoice } from '#domain/goal/goal.ts';
+import type { SandboxMode } from '#domain/task/sandbox.ts';
 import { descriptorOf } from '../../clients/catalog.ts';
 import { loadCoders } from '../../executors/agent-files/role-trust.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';

@@ -14,10 +14,10 @@ import {
   isTriedAgain,
   needsRepair,
   withFindingIds,
-} from '#consensus/tasks/findings/finding.ts';
-import { FindingSet } from '#consensus/tasks/findings/finding-set.ts';
-import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+} from '#domain/findings/finding.ts';
+import { FindingSet } from '#domain/findings/finding-set.ts';
+import { NO_DAMAGE } from '#domain/goal/damage.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
 import {
   CRITERION_STATUSES,
   type Criterion,
@@ -27,8 +27,8 @@ import {
   hasItems,
   isPassing,
   verdictWord,
-} from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+} from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import { defectText } from '#prompts/passages.ts';
 import type { ExecutionResult, JsonSchema } from '../../executors/port.ts';
 import { withoutNulls } from '../../executors/results/finding-answer.ts';

@@ -2,10 +2,10 @@
 
 import { MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { shortened } from '#base/values/text.ts';
-import { type Finding, listFindingItems } from '#consensus/tasks/findings/finding.ts';
-import { NO_DAMAGE } from '#consensus/tasks/goal/damage.ts';
-import type { Criterion, CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
+import { type Finding, listFindingItems } from '#domain/findings/finding.ts';
+import { NO_DAMAGE } from '#domain/goal/damage.ts';
+import type { Criterion, CriterionVerdict } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 
 /** The commit that is checked, and all items of its run. */
 interface CheckedResult {

@@ -1,6 +1,6 @@
 /** Reads what a tester's answer says about findings. */
 import * as z from 'zod';
-import type { Finding, FindingReport } from '#consensus/tasks/findings/finding.ts';
+import type { Finding, FindingReport } from '#domain/findings/finding.ts';
 import {
   ANSWER_KINDS,
   type DraftReport,

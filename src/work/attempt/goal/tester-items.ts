@@ -2,9 +2,9 @@
 
 import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
-import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import type { ItemJson } from '#consensus/tasks/goal/item.ts';
-import { needsNoWork } from '#consensus/tasks/goal/item.ts';
+import type { CriterionVerdict } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { needsNoWork } from '#domain/item/item.ts';
 
 /** What a tester says about one criterion. */
 export type ItemVerdict = Pick<CriterionVerdict, 'evidence' | 'outcome' | 'status'>;

@@ -2,12 +2,12 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
+import { messagesTo } from '#domain/task/user-messages.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { findMainlineCommit, isLandingOf, readLog } from '../../worktree/record/task-commits.ts';

@@ -1,17 +1,17 @@
 /** Divides the criteria and findings of a goal check among its testers. */
 
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { type Finding, isDamage } from '#consensus/tasks/findings/finding.ts';
-import { ownerOf, recipientsOf, shareOf } from '#consensus/tasks/goal/areas.ts';
-import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
-import { listAcceptedDamage } from '#consensus/tasks/goal/damage.ts';
-import { roundOf } from '#consensus/tasks/goal/round.ts';
-import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
-import { latestReportedRound, reportOf } from '#consensus/tasks/goal/verdict.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
+import { type Finding, isDamage } from '#domain/findings/finding.ts';
+import { ownerOf, recipientsOf, shareOf } from '#domain/goal/areas.ts';
+import { listAcceptedDamage } from '#domain/goal/damage.ts';
+import { roundOf } from '#domain/goal/round.ts';
+import { narrowGoal } from '#domain/goal/scope.ts';
+import { latestReportedRound, reportOf } from '#domain/goal/verdict.ts';
+import { collectItems } from '#domain/item/collect.ts';
+import { markReverted } from '#domain/task/reverts.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { TesterShare } from '#prompts/tester.ts';
 import type { RoleSetting } from './port.ts';
 

@@ -2,9 +2,9 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { asData } from '#base/values/text.ts';
-import type { GoalCheck } from '#consensus/tasks/goal/goal.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { isCustomExecutor, isPlainProgram } from '#definitions/agents/executor-name.ts';
+import type { GoalCheck } from '#domain/goal/goal.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { testerMessage, testerRules, type UnrunTest } from '#prompts/tester.ts';
 import type { CommandWatch } from '../../executors/calls/command-watch.ts';

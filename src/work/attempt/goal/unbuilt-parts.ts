@@ -1,8 +1,8 @@
 /** Records the parts of a goal that no criterion covers and no task has built. */
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { keptItems, oneLine, shortened } from '#base/values/text.ts';
-import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import { unbuiltId } from '#consensus/tasks/goal/verdict.ts';
+import type { CriterionVerdict } from '#domain/goal/goal.ts';
+import { unbuiltId } from '#domain/goal/verdict.ts';
 
 /** An unmet verdict for each reported part. Unlike a defect, it needs no evidence, because there is nothing to run. */
 export function unbuiltVerdicts(

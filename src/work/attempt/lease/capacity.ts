@@ -6,9 +6,9 @@ import { systemClock } from '#base/time/clock.ts';
 import { retry } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { CapacityUse } from '#consensus/tasks/commands/queue-command.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { TaskFence } from '#domain/commands/command.ts';
+import type { CapacityUse } from '#domain/commands/queue-command.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { QueueLog } from '../../merge-queue/port.ts';
 
 interface CapacityOptions {

@@ -1,7 +1,7 @@
 /** Passes the messages of users to the agent of an attempt, and records their delivery. */
 
-import { isUndelivered, type Note } from '#consensus/tasks/task/note.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import { isUndelivered, type Note } from '#domain/task/note.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { Inbox, UserMessage } from '../../executors/inbox.ts';
 import type { Execution } from '../../executors/port.ts';
 

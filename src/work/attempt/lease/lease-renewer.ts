@@ -4,8 +4,8 @@ import type { Clock } from '#base/time/clock.ts';
 import { bootTimeOf } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { RenewCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
+import type { RenewCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
 
 /** A task or a reservation that its holder keeps for as long as the lease is renewed. */
 export interface HeldLease {

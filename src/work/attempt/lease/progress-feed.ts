@@ -6,7 +6,7 @@ import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { lastChars } from '#base/values/text.ts';
-import type { CommandFields, TaskFence } from '#consensus/tasks/commands/command.ts';
+import type { CommandFields, TaskFence } from '#domain/commands/command.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 
 export type OutputSource = CommandFields['progress']['source'];

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '#base/errors/errors.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { mayMean } from '#domain/machine/glob.ts';
 import type { HeldPaths, SwarmTools } from '../../executors/port.ts';
 
 /** The part of a task's lease that a wait needs. */

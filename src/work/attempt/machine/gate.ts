@@ -2,8 +2,8 @@
 
 import { MAX_EVIDENCE_ITEMS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import type { ApprovedWork, Checks, Hold, Review } from '#consensus/tasks/task/evidence.ts';
-import { exemptsPlainRevert, isReviewRequired, reviewScopeOf } from '#consensus/tasks/task/review.ts';
+import type { ApprovedWork, Checks, Hold, Review } from '#domain/task/evidence.ts';
+import { exemptsPlainRevert, isReviewRequired, reviewScopeOf } from '#domain/task/review.ts';
 import { rejectionText } from '#prompts/feedback.ts';
 import { acceptedKinds, holdOf, holdReason, requestOnTests } from '../endings/holds.ts';
 import { parked } from '../outcome.ts';

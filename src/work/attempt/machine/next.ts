@@ -2,9 +2,9 @@
 
 import { invariant } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { WorktreeResult } from '#consensus/tasks/task/worktree.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import type { WorktreeResult } from '#domain/task/worktree.ts';
 import {
   conflictText,
   joinedMessage,

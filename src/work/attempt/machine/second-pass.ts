@@ -1,7 +1,7 @@
 /** Decides when a second pass begins, and how it ends. */
 
 import { present } from '#base/values/present.ts';
-import type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
+import type { SecondPass } from '#domain/task/second-pass-record.ts';
 import { FAILED } from '../../executors/results/failures.ts';
 import type { BeforePass, RoundReport } from '../steps.ts';
 import { approvalOf } from './gate.ts';

@@ -1,11 +1,11 @@
 /** The state of an attempt in a worktree, the steps that it asks for, and the events that advance it. */
 
-import type { AttemptResult } from '#consensus/tasks/commands/command.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { AgentResult, Checks } from '#consensus/tasks/task/evidence.ts';
-import type { SecondPass } from '#consensus/tasks/task/second-pass-record.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import type { WorktreeResult, WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { AttemptResult } from '#domain/commands/command.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import type { AgentResult, Checks } from '#domain/task/evidence.ts';
+import type { SecondPass } from '#domain/task/second-pass-record.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import type { WorktreeResult, WorktreeSpec } from '#domain/task/worktree.ts';
 import type { Conflict } from '#prompts/feedback.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { MergeVerdict } from '../../merge-queue/merger.ts';

@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
-import type { AgentChoice } from '#consensus/tasks/goal/goal.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
@@ -11,6 +10,7 @@ import { scanAgents } from '#definitions/agents/registry.ts';
 import { omitsPermissions, packagedFile, withMethod, withRolePermissions } from '#definitions/agents/roles.ts';
 import { toolOf } from '#definitions/agents/tool-rule.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { AgentChoice } from '#domain/goal/goal.ts';
 import { findOwnAgents } from '../../executors/agent-files/agent-search.ts';
 import { hasShell } from '../../executors/permissions/denials.ts';
 import { covers, deniedRulesOf, ownModeOf } from '../../executors/permissions/restrictions.ts';

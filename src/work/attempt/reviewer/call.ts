@@ -2,12 +2,12 @@
 
 import { isAbsolute, join, posix } from 'node:path';
 import { DEFAULT_REVIEW_TIMEOUT_MS } from '#base/limits/tasks.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import { microsOf, type Usage, type UsageLimits, usageSince } from '#consensus/tasks/task/usage.ts';
-import { messagesTo } from '#consensus/tasks/task/user-messages.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { commandLineOf } from '#definitions/agents/executor-name.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import { microsOf, type Usage, type UsageLimits, usageSince } from '#domain/task/usage.ts';
+import { messagesTo } from '#domain/task/user-messages.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { verdictFormat } from '#prompts/passages.ts';
 import { isFurtherReview, REVIEW_RULES, type ReviewBrief, reviewMessage } from '#prompts/reviewer.ts';
 import { splitWords } from '../../executors/agent-cli/custom/split-words.ts';

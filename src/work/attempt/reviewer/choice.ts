@@ -1,10 +1,10 @@
 /** Chooses the agent, executor and model of a role, and checks before a run starts that they are available. */
 
 import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { isExecutorName } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import type { Executor } from '../../executors/port.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { type AgentSource, CONSULTED_ROLES, type ConsultedRole, loadRoleAgent } from './agent.ts';

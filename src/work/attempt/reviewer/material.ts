@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import { rm } from '#base/shell/files.ts';
 import { stateAround } from '#base/state/user-folder.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { goalForTask } from '#prompts/goal-text.ts';
 import { isFurtherReview, type ReviewBrief } from '#prompts/reviewer.ts';
 import type { RunPlace } from '../../git/place.ts';

@@ -1,8 +1,8 @@
 /** What the delivery of a task needs from its reviewer agent. */
 
-import type { FailureCause } from '#consensus/tasks/task/cause.ts';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { FailureCause } from '#domain/task/cause.ts';
+import type { Review } from '#domain/task/evidence.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { ReviewedWork } from '#prompts/reviewer.ts';
 
 /** One change to review: the difference between `start` and `commit`. */

@@ -1,6 +1,6 @@
 /** Sends a reviewer back once if it has decided before reading the whole diff. */
 
-import { exhaustion } from '#consensus/tasks/task/usage.ts';
+import { exhaustion } from '#domain/task/usage.ts';
 import { unreadMessage } from '#prompts/reviewer.ts';
 import { afterSpending, joinedResult } from '../../executors/calls/further-call.ts';
 import { withHistoryListener } from '../../executors/history.ts';

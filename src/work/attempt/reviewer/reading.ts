@@ -1,7 +1,7 @@
 /** Finds out from a reviewer's transcript how much it has read of the parts of a diff. */
 
 import { basename } from 'node:path';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
+import type { Review } from '#domain/task/evidence.ts';
 import { descriptorOf } from '../../clients/catalog.ts';
 import { SHELL_TOOL } from '../../executors/calls/command-watch.ts';
 import type { WorkEntry } from '../../executors/history.ts';

@@ -1,9 +1,9 @@
 /** Turns a reviewer's verdict into the review that the log stores. */
 
 import { present } from '#base/values/present.ts';
-import { review as reviewSchema } from '#consensus/tasks/commands/evidence-schema.ts';
-import type { Finding, FindingReport } from '#consensus/tasks/findings/finding.ts';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
+import { review as reviewSchema } from '#domain/commands/evidence-schema.ts';
+import type { Finding, FindingReport } from '#domain/findings/finding.ts';
+import type { Review } from '#domain/task/evidence.ts';
 import { reportAnswers } from '../../executors/results/finding-answer.ts';
 import type { ReviewerVerdict } from './verdict.ts';
 

@@ -1,9 +1,9 @@
 /** Decides how much of a change its reviewer judges. */
 
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { isOpenFinding } from '#consensus/tasks/findings/finding.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { RELEASED_AGENTS } from '#definitions/agents/places.ts';
+import { findingsOfTask } from '#domain/findings/collect.ts';
+import { isOpenFinding } from '#domain/findings/finding.ts';
 import { HOLDS_METHOD } from '#prompts/reviewer.ts';
 import type { ReviewCall } from './call.ts';
 

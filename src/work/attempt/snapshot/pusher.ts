@@ -7,7 +7,7 @@ import { machineName } from '#base/shell/machine-name.ts';
 import { type Clock, pause, systemClock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { clip } from '#base/values/text.ts';
-import { protectedListOf } from '#consensus/tasks/task/task-list.ts';
+import { protectedListOf } from '#domain/task/task-list.ts';
 import type { Execution, Executor } from '../../executors/port.ts';
 import { isAncestor } from '../../git/place.ts';
 import { pushedCommit } from '../../worktree/result/remote.ts';

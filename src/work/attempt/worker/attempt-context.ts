@@ -1,4 +1,4 @@
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { AttemptHost } from '../port.ts';
 import type { AttemptOptions, InstanceServices } from './attempt-options.ts';
 import type { LocalLease } from './local-lease.ts';

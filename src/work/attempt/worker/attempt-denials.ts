@@ -1,4 +1,4 @@
-import { MAX_DENIALS } from '#consensus/tasks/task/denial.ts';
+import { MAX_DENIALS } from '#domain/task/denial.ts';
 import { GRANTED_MEANWHILE } from '#prompts/feedback.ts';
 import { type DenialReport, reportOf } from '../../executors/permissions/denials.ts';
 import type { Execution, ExecutionResult } from '../../executors/port.ts';

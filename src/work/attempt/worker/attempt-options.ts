@@ -3,10 +3,10 @@
 import type { Clock } from '#base/time/clock.ts';
 import type { FullId } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import type { TaskFence } from '#domain/commands/command.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { Executor, SwarmTools } from '../../executors/port.ts';
 import type { FileTrust } from '../../executors/trust/file-trust.ts';
 import type { HookPolicy } from '../../executors/trust/hook-policy.ts';

@@ -1,10 +1,10 @@
 /** The sandbox of a worker's executor. */
 
 import { makeTemporaryFolder, socketRoot } from '#base/shell/files.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { filesOf } from '#definitions/agents/definition.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { confinesUnderAuto, type Executor } from '../../executors/port.ts';
 import { decideUnasked, sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { taskPolicy } from '../../executors/trust/task-confinement.ts';

@@ -1,7 +1,7 @@
 /** Collects the facts about a repository that a coder is told besides its task. */
 
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { lastVerifyTime } from '../../checks/verify-time.ts';
 import type { Execution } from '../../executors/port.ts';
 import type { Worktree } from '../../git/place.ts';

@@ -2,9 +2,9 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Millis } from '#base/values/ids.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { isEarly } from '#consensus/tasks/goal/round.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import { isEarly } from '#domain/goal/round.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { mergeBase, type Worktree } from '../../git/place.ts';
 import { openCheckout } from '../../worktree/open/merge-checkout.ts';
 import { fetchCommits } from '../../worktree/result/result-branch.ts';

@@ -1,7 +1,7 @@
 /** Distinguishes a failure of the work from a failure to begin it, whose cause may be the worker. */
 
 import type { Millis } from '#base/values/ids.ts';
-import { isNothing, NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { isNothing, NO_USAGE } from '#domain/task/usage.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import type { AttemptOutcome } from '../outcome.ts';
 

@@ -1,9 +1,9 @@
 import { DEFAULT_TASK_TIMEOUT_MS } from '#base/limits/tasks.ts';
 import { present } from '#base/values/present.ts';
-import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
-import { withRunAttachments } from '#consensus/tasks/run/attachments.ts';
-import { spentBeforeRetry, spentByAgent } from '#consensus/tasks/task/review.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { planContextOf } from '#domain/machine/plan-context.ts';
+import { withRunAttachments } from '#domain/run/attachments.ts';
+import { spentBeforeRetry, spentByAgent } from '#domain/task/review.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { searchFor } from '../../executors/agent-files/named-agents.ts';
 import type { Execution } from '../../executors/port.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';

@@ -4,9 +4,9 @@
  */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { TaskCommand, TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
-import { fullIdOf } from '#consensus/tasks/task/task-id.ts';
+import type { TaskCommand, TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
+import { fullIdOf } from '#domain/task/task-id.ts';
 import { type Filter, valueFilter } from '../../checks/held/filter.ts';
 import { handedSecrets, readKnownSecrets } from '../../checks/held/known-secrets.ts';
 import { findRepository } from '../../worktree/checkout/check.ts';

@@ -1,10 +1,10 @@
 /** Whether a worker can do a task. What it cannot do, it leaves to the others. */
 
 import { hasCode, isTransient } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { startingMachineOf } from '#consensus/tasks/run/sharing.ts';
-import { usesWorkerModel } from '#consensus/tasks/task/task.ts';
 import { isExecutorName } from '#definitions/agents/executor-name.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { startingMachineOf } from '#domain/run/sharing.ts';
+import { usesWorkerModel } from '#domain/task/task.ts';
 import { runsModel } from '../../executors/model-support.ts';
 import { checkExecutor, createExecutor } from '../../executors/registry.ts';
 import { checkRemote } from '../../git/remote-refs.ts';

@@ -1,8 +1,8 @@
 import { present } from '#base/values/present.ts';
-import type { HookRecord } from '#consensus/tasks/commands/command.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { type HookContext, hookEnvironment, inheritedEnvironment } from '#definitions/hooks/environment.ts';
 import { type HookPhase, type HookReport, type HookRun, runHook } from '#definitions/hooks/runner.ts';
+import type { HookRecord } from '#domain/commands/command.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import type { Measure } from '../../merge-queue/measure.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';

@@ -2,8 +2,8 @@
 
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { shortened } from '#base/values/text.ts';
-import type { Instance } from '#consensus/tasks/machine/state.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { Instance } from '#domain/machine/state.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import { mayHelp } from '../../executors/results/failures.ts';
 import type { AttemptOutcome } from '../outcome.ts';
 import type { AttemptOptions } from './attempt-options.ts';

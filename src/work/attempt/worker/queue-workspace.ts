@@ -1,8 +1,8 @@
 /** How an instance verifies and merges the work of a merge queue. */
 
 import { present } from '#base/values/present.ts';
-import type { CheckedTask } from '#consensus/tasks/queue/queue-view.ts';
 import { raftVariables } from '#definitions/hooks/environment.ts';
+import type { CheckedTask } from '#domain/queue/queue-view.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { GitWorkspace } from '../../merge-queue/git-workspace.ts';
 import type { MergeSettings } from '../../merge-queue/keeper.ts';

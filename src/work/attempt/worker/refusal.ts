@@ -1,8 +1,8 @@
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
-import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
+import { UNFIT_FOR_RUN } from '#domain/machine/stand-aside.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { whyUnfitForRemoteTask } from '../../sandbox/unconfined-steps.ts';
 import { type FailedAttempt, failed } from '../outcome.ts';
 import type { AttemptContext } from './attempt-context.ts';

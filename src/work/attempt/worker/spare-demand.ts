@@ -1,7 +1,7 @@
 /** How many spare checkouts the unstarted tasks of a result can use. */
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { worksFor } from '#consensus/tasks/run/sharing.ts';
-import { isMerging, leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '#consensus/tasks/task/task.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import { worksFor } from '#domain/run/sharing.ts';
+import { isMerging, leaseOf, type TaskRecord, WORKTREE_WORK, workPhaseOf } from '#domain/task/task.ts';
 
 interface SpareDemand {
   /** The most spares that can be used, which is at most the number of agents. */

@@ -3,8 +3,8 @@
 import type { Clock } from '#base/time/clock.ts';
 import { pause, systemClock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { Worktree } from '../../git/place.ts';
 import { closeWorktree } from '../../worktree/cleanup/remove-worktree.ts';
 import type { TaskWorktree } from '../../worktree/open/worktree.ts';

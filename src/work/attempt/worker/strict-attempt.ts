@@ -1,10 +1,10 @@
 /** The confinement of an attempt's checks and hooks, and whether this machine can provide that of `strict`. */
 
 import { hasCode } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { isPrompt } from '#consensus/tasks/task/task.ts';
 import { filesOf } from '#definitions/agents/definition.ts';
 import type { HookRun } from '#definitions/hooks/runner.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { isPrompt } from '#domain/task/task.ts';
 import { sandboxModeOf } from '../../executors/trust/sandbox-trust.ts';
 import { confinementOf } from '../../executors/trust/task-confinement.ts';
 import type { Worktree } from '../../git/place.ts';

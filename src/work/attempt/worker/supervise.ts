@@ -1,6 +1,6 @@
 import { timelineIn } from '#base/state/timeline.ts';
 import { stateAround } from '#base/state/user-folder.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { goalForTask } from '#prompts/goal-text.ts';
 import type { RecoveryOptions } from '../../executors/calls/recovery.ts';
 import type { Execution, Executor } from '../../executors/port.ts';

@@ -2,9 +2,9 @@ import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { MAX_TURN_STATE_BYTES } from '#base/limits/tasks.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { FullId } from '#base/values/ids.ts';
-import type { BlobName, SaveTurnCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { NO_USAGE, usageSince } from '#consensus/tasks/task/usage.ts';
+import type { BlobName, SaveTurnCommand, TaskFence } from '#domain/commands/command.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import { NO_USAGE, usageSince } from '#domain/task/usage.ts';
 import type { Checkpoint, SavedTurn } from '../../executors/port.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 

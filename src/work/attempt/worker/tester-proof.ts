@@ -2,10 +2,10 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { collectItems } from '#consensus/tasks/goal/collect-items.ts';
-import { listAcceptedDamage } from '#consensus/tasks/goal/damage.ts';
-import { roundOf } from '#consensus/tasks/goal/round.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { listAcceptedDamage } from '#domain/goal/damage.ts';
+import { roundOf } from '#domain/goal/round.ts';
+import { collectItems } from '#domain/item/collect.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import type { Worktree } from '../../git/place.ts';
 import { endDaemons, hasDaemons } from '../../worktree/isolation/daemons.ts';

@@ -1,7 +1,7 @@
 /** Lets the testers of a round take turns if they are known to share a server or a database. */
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { hasArea } from '#consensus/tasks/goal/round.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { hasArea } from '#domain/goal/round.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { RunPlace } from '../../git/place.ts';
 import { endDaemons } from '../../worktree/isolation/daemons.ts';
 import { hasSetupLeftDaemons } from '../../worktree/record/record.ts';

@@ -4,19 +4,13 @@ import { bootTimeOf, pause, systemClock } from '#base/time/clock.ts';
 import { retry, tolerate } from '#base/time/request-retry.ts';
 import type { FullId, Millis, TaskId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type {
-  AttemptResult,
-  CommandOf,
-  CompleteCommand,
-  FailCommand,
-  TaskFence,
-} from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { Reservation } from '#consensus/tasks/machine/state.ts';
-import { type Lease, leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { withUnpriced } from '#consensus/tasks/task/usage.ts';
+import type { AttemptResult, CommandOf, CompleteCommand, FailCommand, TaskFence } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { Reservation } from '#domain/machine/state.ts';
+import { type Lease, leaseOf, type TaskRecord } from '#domain/task/task.ts';
+import { withUnpriced } from '#domain/task/usage.ts';
 import type { QueueKeeper } from '../../merge-queue/keeper.ts';
 import type { CommandLog } from '../../merge-queue/port.ts';
 import { concernsQueues, LocalQueues } from '../../merge-queue/queue-log.ts';

@@ -1,7 +1,7 @@
 /** Collects the secrets that tasks can get on this machine, from every source. What it learns stays in memory. */
 import { basename, join } from 'node:path';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { CLIENTS, clientFiles } from '../../clients/catalog.ts';
 import { entriesIn, pathsBelow, readSettings, UserDirectories, unique } from '../../sandbox/paths.ts';
 import { userRegistryFiles } from '../../sandbox/registry-tokens.ts';

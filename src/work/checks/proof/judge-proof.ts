@@ -1,6 +1,6 @@
 /** Decides from two runs of `verify` whether the tests of each item prove its change. */
 
-import type { TestProof } from '#consensus/tasks/goal/item.ts';
+import type { TestProof } from '#domain/item/item.ts';
 import { type TestResults, totalOf } from '../test-results/results.ts';
 import { type DeclaredTest, hasLiteralTitle, RunIndex } from './run-index.ts';
 

@@ -1,6 +1,6 @@
 /** The contract of the readers of each runner's output, and what they share. */
 
-import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import type { TestCounts } from '#domain/task/evidence.ts';
 import type { Checkout } from './checkout.ts';
 import { SEPARATOR, type TestRun, type TestStatus } from './results.ts';
 

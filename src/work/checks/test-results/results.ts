@@ -1,6 +1,6 @@
 /** What a run of `verify` says about its tests. */
 
-import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import type { TestCounts } from '#domain/task/evidence.ts';
 import { copyString } from './lines.ts';
 
 export type TestStatus = Exclude<keyof TestCounts, 'packages'>;

@@ -1,6 +1,6 @@
 /** Reads the runners for which one line is enough: a summary, or the message that they found no test. */
 
-import type { TestCounts } from '#consensus/tasks/task/evidence.ts';
+import type { TestCounts } from '#domain/task/evidence.ts';
 import type { Format, FormatContext } from './format.ts';
 import { summarised } from './results.ts';
 

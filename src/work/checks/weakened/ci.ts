@@ -1,5 +1,5 @@
 /** Finds what a task that must make CI pass has weakened besides its own `verify`. */
-import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { isObject } from '#domain/commands/shape.ts';
 import { compareChecks, type Weakening } from './compare.ts';
 import { parseSettings, stringsOf, valueAt } from './documents.ts';
 import { finding } from './finding.ts';

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { isOmitted, type OmittedPaths } from '../../git/omitted-paths.ts';
 import { finding, lineOfWords } from './finding.ts';
 import { findWeakenedTestMains } from './go-main.ts';

@@ -3,7 +3,7 @@
 import { parse as parseJsonc } from 'jsonc-parser';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import { parseDocument } from 'yaml';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { isObject } from '#domain/commands/shape.ts';
 
 export type Table = Readonly<Record<string, unknown>>;
 

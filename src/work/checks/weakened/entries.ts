@@ -1,7 +1,7 @@
 /** Loads the settings of a tool as a flat list, including the files that they extend. */
 
 import { posix } from 'node:path';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { isObject } from '#domain/commands/shape.ts';
 import { parseSettings, stringsOf, type Table, valueAt } from './documents.ts';
 import type { Direction, Tool } from './tools.ts';
 import type { Tree } from './trees.ts';

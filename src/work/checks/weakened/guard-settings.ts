@@ -1,9 +1,9 @@
 /** Reads the hooks and deny rules in a client's settings file or agent file. */
 import { type ParseError, parse as parseJsonc } from 'jsonc-parser';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
 import { splitFrontmatter } from '#definitions/agents/frontmatter.ts';
 import { readFrontmatter } from '#definitions/agents/repair.ts';
 import { toFields } from '#definitions/agents/yaml-fields.ts';
+import { isObject } from '#domain/commands/shape.ts';
 import type { GuardFile } from '../../clients/descriptor.ts';
 import { parseSettings } from './documents.ts';
 

@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { parentsOf, withParents } from '#base/values/relative-path.ts';
 import { shortened } from '#base/values/text.ts';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { isObject } from '#domain/commands/shape.ts';
 import { CLIENTS, clientFiles } from '../../clients/catalog.ts';
 import { FROM_TOP, findHookScripts, hookDirectory } from '../../clients/hook-scripts.ts';
 import { limitFindings, type Weakening } from './compare.ts';

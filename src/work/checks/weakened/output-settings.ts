@@ -1,6 +1,6 @@
 /** Finds out from the files whether turbo or Nx may hide the output of tests, which then cannot be counted. */
 import { posix } from 'node:path';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { isObject } from '#domain/commands/shape.ts';
 import { mayBeTestTask } from '../test-results/hidden-output.ts';
 import { parseSettings, valueAt } from './documents.ts';
 import { type Location, lineIndex, lineOfWords } from './finding.ts';

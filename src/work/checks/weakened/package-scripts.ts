@@ -1,7 +1,7 @@
 /** Resolves commands of npm, pnpm, yarn and bun, and of script runners, to the scripts of `package.json` files. */
 
 import { posix } from 'node:path';
-import { isObject } from '#consensus/tasks/commands/shape.ts';
+import { isObject } from '#domain/commands/shape.ts';
 import { parseSettings, stringsOf, valueAt } from './documents.ts';
 import { expressionMatcher, globMatcher } from './patterns.ts';
 import type { Tree } from './trees.ts';

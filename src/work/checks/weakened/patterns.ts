@@ -1,6 +1,6 @@
 /** Decides which files an include or exclude entry selects. No regular expression is built from a repository's text. */
 import { alternatives, matchesSegments, matchesStars } from '#base/values/wildcard.ts';
-import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { mayMean } from '#domain/machine/glob.ts';
 
 /**
  * Returns a test for paths relative to the directory of the pattern. A pattern also selects the contents of a directory

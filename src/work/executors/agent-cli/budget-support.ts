@@ -1,4 +1,4 @@
-import { isBound, NO_USAGE, tokensOf, type UsageLimits } from '#consensus/tasks/task/usage.ts';
+import { isBound, NO_USAGE, tokensOf, type UsageLimits } from '#domain/task/usage.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
 import { type ExplainedFailure, unenforcedBudget } from '../results/causes.ts';
 import { type AgentClient, modelOf } from './client.ts';

@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream';
 import type { ProgramRun } from '#base/shell/program.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { ProgramDescriptor } from '../../clients/descriptor.ts';
 import { ANTHROPIC_MODELS } from '../../clients/model-names.ts';
 import type { WorkEntry } from '../history.ts';

@@ -3,8 +3,8 @@ import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { AgentSession, SavedState } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { AgentSession, SavedState } from '#domain/task/task.ts';
+import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { clientNamed } from '../../clients/catalog.ts';
 
 /** Matches the id of a session that is passed on a command line. It cannot be parsed as an option. */

@@ -11,17 +11,9 @@ import { type ProgramResult, runProgram } from '#base/shell/program.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
-import {
-  addUsage,
-  exhaustion,
-  isNothing,
-  NO_USAGE,
-  partialUsage,
-  type Usage,
-  usedBy,
-} from '#consensus/tasks/task/usage.ts';
 import { isPlainProgram } from '#definitions/agents/executor-name.ts';
 import { denialNotice, unclosedStop } from '#definitions/agents/final-message.ts';
+import { addUsage, exhaustion, isNothing, NO_USAGE, partialUsage, type Usage, usedBy } from '#domain/task/usage.ts';
 import { textEntries, type WorkEntry } from '../history.ts';
 import { type Activity, type ExecutionResult, SUSPENDED, WORK_VARIABLE } from '../port.ts';
 import { type Ending, endingOf, keptAnswer, mayContinue } from '../results/agent-result.ts';

@@ -2,12 +2,12 @@
 import { join } from 'node:path';
 import { SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { scanAgents } from '#definitions/agents/registry.ts';
 import type { AgentSearch } from '#definitions/agents/roles.ts';
 import { quoted, suggestion } from '#definitions/task-file/problems.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { descriptorOf } from '../../clients/catalog.ts';
 import { canonical } from '../../sandbox/paths.ts';
 import { modelOf } from '../agent-cli/client.ts';

@@ -2,7 +2,7 @@ import { RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { DEFAULT_MAX_TURNS } from '#base/limits/tasks.ts';
 import { afterAwake } from '#base/shell/awake-timer.ts';
 import { OutputTail } from '#base/shell/output.ts';
-import { isBound, partialUsage } from '#consensus/tasks/task/usage.ts';
+import { isBound, partialUsage } from '#domain/task/usage.ts';
 import { AccountPauses } from '../calls/account-pauses.ts';
 import { hasPrice, modelOf } from '../calls/anthropic-models.ts';
 import type { DenialReport, Denials } from '../permissions/denials.ts';

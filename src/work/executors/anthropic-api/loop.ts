@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Message, ToolResultBlockParam } from '@anthropic-ai/sdk/resources/messages';
 import { nextRetry, RETRY_POLICY, type RetryPolicy } from '#base/errors/retry.ts';
 import { durationText } from '#base/values/duration.ts';
-import { addUsage, exhaustion, NO_USAGE, partialUsage, tokensOf, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, exhaustion, NO_USAGE, partialUsage, tokensOf, type Usage } from '#domain/task/usage.ts';
 import { tooLongText } from '#prompts/feedback.ts';
 import { addTurn } from '../calls/anthropic-models.ts';
 import type { SeenFiles } from '../permissions/file-access.ts';

@@ -1,6 +1,6 @@
 import type { Message } from '@anthropic-ai/sdk/resources/messages';
-import { addUsage, tokensOf, type Usage, usedBy } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { addUsage, tokensOf, type Usage, usedBy } from '#domain/task/usage.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,6 +1,6 @@
 /** Makes several calls of an executor count as one. */
 import { present } from '#base/values/present.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
 
 /** The execution for a further call. Its budget and its reports include `before`, the usage of the earlier calls. */

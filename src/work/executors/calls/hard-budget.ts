@@ -1,7 +1,7 @@
 /** Stops the agents and reviewers of every executor when a hard budget is exhausted. */
 import { present } from '#base/values/present.ts';
-import type { BudgetLeft } from '#consensus/tasks/run/hard-budget.ts';
-import { addUsage, exhaustion, NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { BudgetLeft } from '#domain/run/hard-budget.ts';
+import { addUsage, exhaustion, NO_USAGE } from '#domain/task/usage.ts';
 import { type Execution, type ExecutionResult, type Executor, SUSPENDED } from '../port.ts';
 import { FAILED } from '../results/failures.ts';
 

@@ -1,6 +1,6 @@
 import { clip } from '#base/values/text.ts';
-import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts';
 import { toolOf } from '#definitions/agents/tool-rule.ts';
+import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#domain/task/denial.ts';
 import type { Execution, ExecutionResult } from '../port.ts';
 import { covers, deniedRulesOf } from './restrictions.ts';
 import { verifyCommand } from './verify-command.ts';

@@ -5,7 +5,6 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { OutputTail } from '#base/shell/output.ts';
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
-import { type AgentResult, RESULT_STATUSES } from '#consensus/tasks/task/evidence.ts';
 import {
   hasExplicitResult,
   isMarkerLine,
@@ -17,6 +16,7 @@ import {
   unclosedStop,
 } from '#definitions/agents/final-message.ts';
 import { LongMessage } from '#definitions/agents/long-message.ts';
+import { type AgentResult, RESULT_STATUSES } from '#domain/task/evidence.ts';
 import { quotedPath } from '#prompts/blocks.ts';
 import type { Execution, ExecutionResult, JsonSchema } from '../port.ts';
 import { type Earlier, hasJsonObject } from './earlier-messages.ts';

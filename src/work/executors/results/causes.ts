@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { budgetRemedy, unenforcedBudgetReason } from '#base/errors/reasons.ts';
 import { present } from '#base/values/present.ts';
-import type { FailureCause, SharedLimit } from '#consensus/tasks/task/cause.ts';
+import type { FailureCause, SharedLimit } from '#domain/task/cause.ts';
 import { causeText } from '#views/cause-text.ts';
 import type { ExecutionResult } from '../port.ts';
 

@@ -11,7 +11,7 @@ import {
   type FindingReport,
   type FindingSubject,
   SEVERITIES,
-} from '#consensus/tasks/findings/finding.ts';
+} from '#domain/findings/finding.ts';
 
 /** The kinds that an agent can give. A gap is stored as a defect; for a consequence, see `readConsequence`. */
 export const ANSWER_KINDS = [...z.enum(FINDING_KINDS).exclude(['unclassified']).options, 'gap', 'consequence'] as const;

@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { isId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { ItemClaim, ItemOutcome } from '#consensus/tasks/goal/item.ts';
-import { ITEM_OUTCOMES, joinClaims } from '#consensus/tasks/goal/item.ts';
 import { itemLinesIn } from '#definitions/agents/final-message.ts';
+import type { ItemClaim, ItemOutcome } from '#domain/item/item.ts';
+import { ITEM_OUTCOMES, joinClaims } from '#domain/item/item.ts';
 import type { ExecutionResult } from '../port.ts';
 import { toStatement, withoutNulls } from './finding-answer.ts';
 

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
-import type { Finding } from '#consensus/tasks/findings/finding.ts';
+import type { Finding } from '#domain/findings/finding.ts';
 import type { PassSearch } from '../port.ts';
 import {
   type DraftReport,

@@ -8,8 +8,8 @@ import { type GitAnswer, gitSettings, isGitFolder, runGit } from '#base/shell/gi
 import { plain } from '#base/shell/plain-text.ts';
 import { DEFAULT_PLAN_FILE, PLAN_FILE_NAME } from '#base/state/state-layout.ts';
 import { listText } from '#base/values/text.ts';
-import { BoundedMap } from '#consensus/tasks/machine/state.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import { BoundedMap } from '#domain/machine/state.ts';
 import { checkFilters } from '../../git/filter-check.ts';
 import { readIfPresent } from '../../git/git-hooks.ts';
 import { factAbout, isCommitId } from '../../git/known-facts.ts';

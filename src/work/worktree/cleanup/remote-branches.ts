@@ -1,8 +1,8 @@
 /** Removes the branches through which machines have shared a run. */
 
 import { asLines } from '#base/values/text.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { gitAt, type RunPlace, taskBranch } from '../../git/place.ts';
 import { branchPrefix, readRefs, updateRefs } from '../../git/refs.ts';
 import { listRemote, pushRefs } from '../../git/remote-refs.ts';

@@ -1,5 +1,5 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { Diffstat } from '#consensus/tasks/task/worktree.ts';
+import type { Diffstat } from '#domain/task/worktree.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 
 interface Range {

@@ -5,8 +5,8 @@ import { syncFolder, withFile } from '#base/shell/files.ts';
 import { gitFolderOf } from '#base/shell/git.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { MergedPart } from '#consensus/tasks/task/division.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { MergedPart } from '#domain/item/division.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import {
   type AbortOptions,
   commitOf,

@@ -12,7 +12,7 @@ import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { cp, linkSync, mkdir, rename, rm, rmdir, syncFolder, utimesSync, withFile } from '#base/shell/files.ts';
 import { parentsOf, withParents } from '#base/values/relative-path.ts';
 import { clip } from '#base/values/text.ts';
-import type { ArchivedFiles } from '#consensus/tasks/task/worktree.ts';
+import type { ArchivedFiles } from '#domain/task/worktree.ts';
 import { retentionDays } from '#views/archived-files.ts';
 import { gitIn, idOf, refName, type Worktree } from '../../git/place.ts';
 import { changeRecord, readRecord, recordsOf } from '../record/record.ts';

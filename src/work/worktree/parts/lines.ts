@@ -5,7 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { PlannedPart } from '#consensus/tasks/task/division.ts';
+import type { PlannedPart } from '#domain/item/division.ts';
 import { findHeadings } from '../conflicts/headings.ts';
 
 /** A line of a diff. `text` has its line ending, unless the file ends without one. */

@@ -4,8 +4,8 @@
  */
 
 import type { BareId } from '#base/values/ids.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
-import type { MergedPart } from '#consensus/tasks/task/division.ts';
+import type { Rewrite } from '#domain/commands/queue-command.ts';
+import type { MergedPart } from '#domain/item/division.ts';
 import { commitOf, gitAt, isAncestor, privatePrefix, type RunPlace } from '../../git/place.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;

@@ -1,7 +1,7 @@
 /** Copies some commits of a result onto another commit, without the others. Only creates objects. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rewrite } from '#domain/commands/queue-command.ts';
 import { Pauses } from '../../git/changes.ts';
 import type { RunPlace } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';

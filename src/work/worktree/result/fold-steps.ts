@@ -3,7 +3,7 @@
  * in the files of the later one. The files before and after them stay as they are, and so does the last tree.
  */
 
-import type { Fold } from '#consensus/tasks/goal/folds.ts';
+import type { Fold } from '#domain/item/folds.ts';
 import { type FileVersion, mergeVersions } from '../../git/file-versions.ts';
 import { mergeIndependent, mergeRemoval } from '../conflicts/neighbours.ts';
 

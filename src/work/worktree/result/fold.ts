@@ -2,9 +2,9 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_REWRITES } from '#base/limits/tasks.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
-import type { FoldedHistory } from '#consensus/tasks/goal/folded-work.ts';
-import type { Fold, WorkCommit } from '#consensus/tasks/goal/folds.ts';
+import type { Rewrite } from '#domain/commands/queue-command.ts';
+import type { FoldedHistory } from '#domain/item/folded-work.ts';
+import type { Fold, WorkCommit } from '#domain/item/folds.ts';
 import { Pauses } from '../../git/changes.ts';
 import { isMergedInto, type RunPlace, refName } from '../../git/place.ts';
 import type { Commit, Tip } from '../../git/tree-merger.ts';

@@ -1,5 +1,5 @@
 import { MAX_REWRITES } from '#base/limits/tasks.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rewrite } from '#domain/commands/queue-command.ts';
 import { type RunPlace, refName } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { withRewrittenIds } from '../record/task-commits.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { externalError, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import type { MergeDecision } from '#consensus/tasks/queue/queue-record.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { MergeDecision } from '#domain/queue/queue-record.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { moveForward } from '../../git/branches.ts';
 import { operationOn } from '../../git/operation.ts';
 import {

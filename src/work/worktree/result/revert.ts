@@ -2,7 +2,7 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { gitError } from '#base/shell/git-errors.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { withoutMergeDrivers } from '../../git/merge-drivers.ts';
 import { type AbortOptions, gitIn, isAncestor, type RunPlace, type Worktree } from '../../git/place.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';

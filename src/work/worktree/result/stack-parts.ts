@@ -2,7 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { ItemDivision, MergedPart, PlannedPart } from '#consensus/tasks/task/division.ts';
+import type { ItemDivision, MergedPart, PlannedPart } from '#domain/item/division.ts';
 import type { AbortOptions, Worktree } from '../../git/place.ts';
 import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { finalMessage } from '../commit/commit-message.ts';

@@ -1,7 +1,7 @@
 /** Adds a revert to a result as one commit for each that it undoes, because release tools pair a revert with only one. */
 
 import { ifBadInput } from '#base/errors/errors.ts';
-import { MAX_PARTS } from '#consensus/tasks/task/division.ts';
+import { MAX_PARTS } from '#domain/item/division.ts';
 import type { Worktree } from '../../git/place.ts';
 import type { Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { partMessage } from '../commit/commit-message.ts';

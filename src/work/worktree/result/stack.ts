@@ -1,7 +1,7 @@
 import type { BareId } from '#base/values/ids.ts';
-import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { ItemDivision } from '#consensus/tasks/task/division.ts';
-import { listMergedCommits, rewriteWork, undividedReason } from '#consensus/tasks/task/division.ts';
+import type { Rewrite, StackedWork } from '#domain/commands/queue-command.ts';
+import type { ItemDivision } from '#domain/item/division.ts';
+import { listMergedCommits, rewriteWork, undividedReason } from '#domain/item/division.ts';
 import { type AbortOptions, isMergedInto, type Worktree } from '../../git/place.ts';
 import { type Commit, type Merged, type Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { quotingSubject } from '../commit/commit-message.ts';

@@ -1,7 +1,7 @@
 /** Copies the work of a result onto another commit, without the commits that it builds on. */
 
 import { MAX_REWRITES } from '#base/limits/tasks.ts';
-import type { Rewrite } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rewrite } from '#domain/commands/queue-command.ts';
 import { gitAt, type RunPlace } from '../../git/place.ts';
 import { FALLBACK_IDENTITY } from '../../git/signing.ts';
 import type { Merged, Tip, TreeMerger } from '../../git/tree-merger.ts';

@@ -4,7 +4,7 @@ import { join, posix } from 'node:path';
 import { decodeText } from '#base/shell/encoding.ts';
 import { countBefore } from '#base/values/sorted.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
-import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { mayMean } from '#domain/machine/glob.ts';
 
 /** Thrown when the inputs cannot be inferred, so the command may read any file. The message says why. */
 export class UnknownInputs extends Error {}

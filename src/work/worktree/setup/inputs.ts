@@ -4,7 +4,7 @@ import { createReadStream, lstatSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { ifMissing, isSystemError } from '#base/errors/errors.ts';
-import { mayMean } from '#consensus/tasks/machine/glob.ts';
+import { mayMean } from '#domain/machine/glob.ts';
 import { Pauses } from '../../git/changes.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
 import { readSettings } from '../../sandbox/paths.ts';

@@ -1,8 +1,8 @@
 import { isAbsolute } from 'node:path';
 import { isWithin } from '#base/shell/files.ts';
 import { toolVariables } from '#base/shell/tool-variables.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { type Environment, inheritedEnvironment, mayBeSet, takenVariables } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { agentEnvironment, type Worktree } from '../../git/place.ts';
 import { withGitWrapper } from '../../git/wrapper-path.ts';
 import { canonical } from '../../sandbox/paths.ts';

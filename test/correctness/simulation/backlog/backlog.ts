@@ -1,9 +1,9 @@
 /** What has really happened to a backlog: what its agents have found, and what its user has decided. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { CriterionVerdict } from '#domain/goal/goal.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { Clone } from '../hosts/clone.ts';
 import type { World } from '../merge-queue/world.ts';
 import { Violation } from '../violation.ts';

@@ -1,8 +1,8 @@
 /** Carries the verdicts of an earlier report by the product's rule, and checks them against the model of git. */
 
-import type { CriterionVerdict } from '#consensus/tasks/goal/goal.ts';
-import { listMergedCommits } from '#consensus/tasks/task/division.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { CriterionVerdict } from '#domain/goal/goal.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { decideScope } from '#work/attempt/goal/carried-verdicts.ts';
 import { withEarlyReport } from '#work/attempt/goal/early-view.ts';
 import type { RoleSetting } from '#work/attempt/goal/port.ts';

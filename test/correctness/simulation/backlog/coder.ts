@@ -1,11 +1,11 @@
 /** A model of the coders of a backlog. They learn what to do from their prompt and from the files. */
 
 import { present } from '#base/values/present.ts';
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import type { ItemClaim } from '#consensus/tasks/goal/item.ts';
-import { listRevertedCommits } from '#consensus/tasks/task/reverts.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import type { ItemClaim } from '#domain/item/item.ts';
+import { listRevertedCommits } from '#domain/task/reverts.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { TARGET_TEST } from '../merge-queue/plan.ts';
 import type { Agents } from '../merge-queue/world.ts';
 import type { Backlog } from './backlog.ts';

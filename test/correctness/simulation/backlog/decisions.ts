@@ -1,14 +1,14 @@
 /** What the user of a backlog decides, with the commands that the product sends for it. */
 
 import { ifCode } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { formatAnswerSource, takesFollowUp } from '#consensus/tasks/goal/item.ts';
-import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
-import { type Choice, choicesOf, commandFor, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { markReverted } from '#consensus/tasks/task/reverts.ts';
-import { isFinished, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { bareId, qualifiedId } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { settingsOf } from '#domain/goal/proposal.ts';
+import { formatAnswerSource, takesFollowUp } from '#domain/item/item.ts';
+import { type Choice, choicesOf, commandFor, waitsForPerson } from '#domain/task/decision.ts';
+import { markReverted } from '#domain/task/reverts.ts';
+import { isFinished, type TaskJson } from '#domain/task/task.ts';
+import { bareId, qualifiedId } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { selectWork } from '#runs/act/revert-target.ts';
 import { checkRevertible, revertSpec } from '#runs/act/revert-task.ts';
 import { QUEUE } from '../merge-queue/plan.ts';

@@ -2,7 +2,7 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import { MAIN_VERIFY, type PlannedTask, type QueuePlan } from '../merge-queue/plan.ts';
 

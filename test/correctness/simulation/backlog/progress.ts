@@ -1,11 +1,11 @@
 /** What a backlog must have achieved when it is at rest. Like the checks of safety, these ignore what the run says about an item. */
 
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import { formatAnswerSource } from '#consensus/tasks/goal/item.ts';
-import { checkRounds } from '#consensus/tasks/goal/round.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import { checkRounds } from '#domain/goal/round.ts';
+import { formatAnswerSource } from '#domain/item/item.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { Violation } from '../violation.ts';
 import type { Backlog } from './backlog.ts';
 import { DOCS, type Item } from './plan.ts';

@@ -1,10 +1,10 @@
 /** Models of the tester and the planner of a backlog. The product decides what they are asked. */
 
-import type { CriterionVerdict, ProposedTask } from '#consensus/tasks/goal/goal.ts';
-import { subjectOf } from '#consensus/tasks/goal/proposal.ts';
-import { purposeOf } from '#consensus/tasks/goal/referral.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { CriterionVerdict, ProposedTask } from '#domain/goal/goal.ts';
+import { subjectOf } from '#domain/goal/proposal.ts';
+import { purposeOf } from '#domain/goal/referral.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { repairMessage } from '#prompts/repair.ts';
 import type { RoleSetting } from '#work/attempt/goal/port.ts';
 import { testerShare } from '#work/attempt/goal/tester-share.ts';

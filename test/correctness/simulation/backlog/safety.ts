@@ -1,6 +1,6 @@
 /** What must never happen to a backlog. The checks read the model of git, and never what the run says about an item. */
 
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import type { Landing } from '../hosts/host-process.ts';
 import { MAIN_VERIFY } from '../merge-queue/plan.ts';
 import { Violation } from '../violation.ts';

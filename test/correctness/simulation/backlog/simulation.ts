@@ -5,10 +5,10 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { HostProcess, type HostSite, type HostStep, type Landing } from '../hosts/host-process.ts';
 import { clientOptionsOf } from '../hosts/log-link.ts';

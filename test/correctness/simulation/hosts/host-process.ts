@@ -3,8 +3,8 @@
 import { externalError, SwarmError } from '#base/errors/errors.ts';
 import { type Clock, pause } from '#base/time/clock.ts';
 import { type Millis, type NodeId, nodeId } from '#base/values/ids.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import type { Sharing } from '#consensus/tasks/run/sharing.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import type { Sharing } from '#domain/run/sharing.ts';
 import { hostRun } from '#runs/host/loop.ts';
 import type { RunReport } from '#runs/host/report.ts';
 import type { HostLoopOptions } from '#runs/host/run-options.ts';

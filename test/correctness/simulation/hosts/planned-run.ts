@@ -1,8 +1,8 @@
 /** What the commands `run` and `runs resume` pass to a simulated host. No file of its project exists. */
 
 import { swarmFolder } from '#base/state/state-layout.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { checkResumable, checkSubmitted, storedRun } from '#runs/prepare/stored-run.ts';
 import type { RunContext } from '#runs/record/context.ts';

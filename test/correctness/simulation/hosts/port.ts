@@ -3,9 +3,9 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { replaceCommands } from '#consensus/tasks/run/settle-checks.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { replaceCommands } from '#domain/run/settle-checks.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import type { CheckedRun } from '#runs/host/check-task.ts';
 import type {
   Admission,

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { CommandOf, TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { ApplyResult } from '#consensus/tasks/machine/machine.ts';
+import type { CommandOf, TaskCommand } from '#domain/commands/command.ts';
+import type { ApplyResult } from '#domain/machine/machine.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { VirtualTime } from '../../../support/simulation/virtual-time.ts';
-import { Log } from '../../../support/tasks/log.ts';
 import { Attempts } from './attempts.ts';
 import { Ledger } from './ledger.ts';
 

@@ -1,8 +1,8 @@
-import type { CommandOf, RunFence, TaskCommand } from '#consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { ApplyResult, TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { RunPhase } from '#consensus/tasks/run/run-record.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { CommandOf, RunFence, TaskCommand } from '#domain/commands/command.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { ApplyResult, TaskMachine } from '#domain/machine/machine.ts';
+import type { RunPhase } from '#domain/run/run-record.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
 import { Violation } from '../violation.ts';
 
 /** A run, as far as the accepted commands determine it. */

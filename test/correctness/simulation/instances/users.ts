@@ -1,7 +1,7 @@
 import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { pause } from '#base/time/clock.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { encodeRequest, type Request } from '#siblings/quorum-manager/requests.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import { pack, REQUEST, unpack } from '#swarm/client/wire.ts';

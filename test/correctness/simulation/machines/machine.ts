@@ -2,7 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { type Millis, nodeId } from '#base/values/ids.ts';
-import type { Succession } from '#consensus/tasks/run/succession.ts';
+import type { Succession } from '#domain/run/succession.ts';
 import { Successor } from '#runs/machines/successor.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { leavesWorkToMembers } from '#runs/submit/sharing.ts';

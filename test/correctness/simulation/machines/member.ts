@@ -1,6 +1,6 @@
 /** What the faults of a plan do to one worker. */
 
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { outcomeOfRound } from '#work/attempt/outcome.ts';
 import { Effort } from '#work/attempt/worker/effort.ts';

@@ -4,8 +4,8 @@
  */
 
 import { MAX_LOSSES } from '#base/limits/tasks.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { HostSite, Landing } from '../hosts/host-process.ts';
 import { countUnmet, wasShownToWork } from '../merge-queue/goal.ts';
 import { MAIN_VERIFY, QUEUE } from '../merge-queue/plan.ts';

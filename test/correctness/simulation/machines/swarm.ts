@@ -1,9 +1,9 @@
 /** A shared run on several machines, and what happens to them. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { startingMachineOf } from '#consensus/tasks/run/sharing.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { startingMachineOf } from '#domain/run/sharing.ts';
 import type { HostStep } from '../hosts/host-process.ts';
 import { MAIN_VERIFY, QUEUE, TARGET_TEST } from '../merge-queue/plan.ts';
 import type { Change } from '../merge-queue/repository.ts';

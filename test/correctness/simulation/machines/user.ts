@@ -2,9 +2,9 @@
 
 import { hasCode, ifSwarmError, orElse } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasEnded, type RunJson } from '#consensus/tasks/run/run.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import type { HostProcess } from '../hosts/host-process.ts';

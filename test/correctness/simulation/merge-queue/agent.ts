@@ -2,8 +2,8 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import type { Effect, PlannedTask } from './plan.ts';

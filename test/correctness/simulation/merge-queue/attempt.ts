@@ -2,8 +2,8 @@
 
 import { hasCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import { hasMessageAfter } from '#consensus/tasks/task/note.ts';
-import { toDetail } from '#consensus/tasks/task/task-json.ts';
+import { hasMessageAfter } from '#domain/task/note.ts';
+import { toDetail } from '#domain/task/task-json.ts';
 import { runToEnd } from '#work/attempt/loop.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { Effort } from '#work/attempt/worker/effort.ts';

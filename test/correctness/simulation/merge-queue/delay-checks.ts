@@ -2,11 +2,11 @@
 
 import { isOutageReason } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
+import type { TaskCommand, TaskFence } from '#domain/commands/command.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import { leaseOf, type TaskRecord } from '#domain/task/task.ts';
 import { Violation } from '../violation.ts';
 import { LEASE_MS, LOST_RESPONSE, OUTAGE_LIMIT_MS, QUEUE } from './plan.ts';
 import type { World } from './world.ts';

@@ -1,8 +1,8 @@
 /** The candidate of an early tester, in the model of git. The product chooses its work. */
 
-import type { StackedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { RunGoal } from '#consensus/tasks/goal/goal.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import type { StackedWork } from '#domain/commands/queue-command.ts';
+import type { RunGoal } from '#domain/goal/goal.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { type ResultView, viewCandidate } from '#work/attempt/goal/early-view.ts';
 import type { World } from './world.ts';
 

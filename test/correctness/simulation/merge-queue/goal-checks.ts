@@ -1,9 +1,9 @@
 /** What a run with a goal promises: its planner is called a limited number of times, and only a met or accepted result lands. */
 
 import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
-import { LANDING_SOURCE } from '#consensus/tasks/goal/goal.ts';
-import { latestCheck } from '#consensus/tasks/goal/round.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import { latestCheck } from '#domain/goal/round.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { Violation } from '../violation.ts';
 import { countUnmet, hasAnswer, wasShownToWork } from './goal.ts';
 import { QUEUE } from './plan.ts';

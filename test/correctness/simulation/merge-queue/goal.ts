@@ -1,11 +1,11 @@
 /** A run with a goal: which results meet it, and the attempts of its tester and planner. */
 
 import { present } from '#base/values/present.ts';
-import { LANDING_SOURCE, type RunGoal } from '#consensus/tasks/goal/goal.ts';
-import type { ItemOutcome } from '#consensus/tasks/goal/item.ts';
-import { isEarlyAttempt } from '#consensus/tasks/goal/round.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { LANDING_SOURCE, type RunGoal } from '#domain/goal/goal.ts';
+import { isEarlyAttempt } from '#domain/goal/round.ts';
+import type { ItemOutcome } from '#domain/item/item.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { viewEarly } from './early-tester.ts';
 import { MAX_AGENT_MS } from './outage-steps.ts';

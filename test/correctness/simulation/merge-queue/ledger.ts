@@ -1,10 +1,10 @@
 /** Checks every entry of the log against the model of git and its own account of the commands. */
-import type { CommandOf, TaskCommand, TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import type { Hold } from '#consensus/tasks/task/evidence.ts';
-import { leaseOf, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { CommandOf, TaskCommand, TaskFence } from '#domain/commands/command.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import type { Hold } from '#domain/task/evidence.ts';
+import { leaseOf, type TaskRecord } from '#domain/task/task.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { Violation } from '../violation.ts';
 import { losesTests, QUEUE } from './plan.ts';
 import type { Change } from './repository.ts';

@@ -1,8 +1,8 @@
 /** The steps of an attempt that an outage can delay. They are models, and the code that repeats them is real. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskFence } from '#domain/commands/command.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { showDelay } from '#work/attempt/show-delay.ts';
 import { outlastingOutages } from '#work/executors/calls/model-outage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';

@@ -1,7 +1,7 @@
 /** What must hold when the faults have stopped and no task can progress. */
 
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { mentionsOutage } from '../outages.ts';
 import { Violation } from '../violation.ts';
 import { losesTests, QUEUE, type QueuePlan } from './plan.ts';

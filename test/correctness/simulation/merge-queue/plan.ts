@@ -1,7 +1,7 @@
 /** The tasks, workers and fault rates that a seed stands for. */
 
 import type { Millis } from '#base/values/ids.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
 import type { Chance } from '../../../support/simulation/chance.ts';
 import type { Edit } from '../backlog/files.ts';
 import { drawOutages, OUTAGE_KINDS, type PlannedOutage } from '../outages.ts';

@@ -1,5 +1,5 @@
 /** A model of git: a commit is the list of the changes that it contains. */
-import type { Rewrite, StackedWork } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rewrite, StackedWork } from '#domain/commands/queue-command.ts';
 import { type Effect, MAIN_VERIFY } from './plan.ts';
 
 export interface Change extends Effect {

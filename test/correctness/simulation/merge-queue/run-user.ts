@@ -2,13 +2,13 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { formatAnswerSource } from '#consensus/tasks/goal/item.ts';
-import { settingsOf } from '#consensus/tasks/goal/proposal.ts';
-import { latestCheck } from '#consensus/tasks/goal/round.ts';
-import { hasEnded } from '#consensus/tasks/run/run.ts';
-import { waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { settingsOf } from '#domain/goal/proposal.ts';
+import { latestCheck } from '#domain/goal/round.ts';
+import { formatAnswerSource } from '#domain/item/item.ts';
+import { hasEnded } from '#domain/run/run.ts';
+import { waitsForPerson } from '#domain/task/decision.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import type { Clone } from '../hosts/clone.ts';

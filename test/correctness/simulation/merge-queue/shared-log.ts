@@ -2,18 +2,18 @@
 
 import type { Entry } from '#base/protocol/state.ts';
 import { logIndex, type Millis, nodeId, term } from '#base/values/ids.ts';
-import { decodeEnvelope, encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { TaskResult } from '#consensus/tasks/commands/result.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { decodeEnvelope, encodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import type { TaskResult } from '#domain/commands/result.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { Coordinator } from '#swarm/server/coordinator.ts';
 import { LevelBarrier } from '#swarm/server/level-barrier.ts';
 import { Service, type ServiceOptions, Watchers } from '#swarm/server/service.ts';
+import { bytesOf, iterated, type Log, replay } from '../../../support/domain/log.ts';
 import { createNodeClock } from '../../../support/simulation/virtual-time.ts';
-import { bytesOf, iterated, type Log, replay } from '../../../support/tasks/log.ts';
 import { checkNotBlamed } from '../outages.ts';
 import { Violation } from '../violation.ts';
 import { DelayChecks } from './delay-checks.ts';

@@ -2,12 +2,12 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { retry } from '#base/time/request-retry.ts';
-import type { TaskFence } from '#consensus/tasks/commands/command.ts';
-import type { TaskMachine } from '#consensus/tasks/machine/machine.ts';
-import { isInQueue } from '#consensus/tasks/queue/queue-record.ts';
-import type { QueueView } from '#consensus/tasks/queue/queue-view.ts';
-import { bareId } from '#consensus/tasks/task/task-id.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskFence } from '#domain/commands/command.ts';
+import type { TaskMachine } from '#domain/machine/machine.ts';
+import { isInQueue } from '#domain/queue/queue-record.ts';
+import type { QueueView } from '#domain/queue/queue-view.ts';
+import { bareId } from '#domain/task/task-id.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { AttemptCapacity } from '#work/attempt/lease/capacity.ts';
 import { AttemptInbox } from '#work/attempt/lease/comments.ts';
 import type { AssignedTask } from '#work/attempt/worker/local-lease.ts';

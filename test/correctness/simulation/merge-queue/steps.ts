@@ -2,11 +2,11 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { Hold } from '#consensus/tasks/task/evidence.ts';
-import { reviewRounds } from '#consensus/tasks/task/review-rounds.ts';
-import type { PassUpdate } from '#consensus/tasks/task/second-pass-record.ts';
-import { toDetail } from '#consensus/tasks/task/task-json.ts';
 import { isStop } from '#definitions/agents/final-message.ts';
+import type { Hold } from '#domain/task/evidence.ts';
+import { reviewRounds } from '#domain/task/review-rounds.ts';
+import type { PassUpdate } from '#domain/task/second-pass-record.ts';
+import { toDetail } from '#domain/task/task-json.ts';
 import { commentsIn } from '#work/attempt/lease/comments.ts';
 import type { ReviewOutcome } from '#work/attempt/reviewer/port.ts';
 import type { AttemptEffect, AttemptSteps, GateFindings } from '#work/attempt/steps.ts';

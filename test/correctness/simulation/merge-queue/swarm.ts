@@ -2,12 +2,12 @@
 
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import { canProgress } from '#consensus/tasks/run/completion.ts';
-import { isFinished, type TaskRecord } from '#consensus/tasks/task/task.ts';
-import { qualifiedId, renameTask } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import { canProgress } from '#domain/run/completion.ts';
+import { isFinished, type TaskRecord } from '#domain/task/task.ts';
+import { qualifiedId, renameTask } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { Clone } from '../hosts/clone.ts';
 import { PLAIN_TASK } from '../hosts/planned-run.ts';
 import { GoalChecks } from './goal-checks.ts';

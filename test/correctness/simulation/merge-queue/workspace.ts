@@ -2,9 +2,9 @@
 
 import { isTransient, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import { type Batch, hasAddedTests, UNCHECKED } from '#consensus/tasks/queue/merge-policy.ts';
-import type { CheckedTask, QueueView } from '#consensus/tasks/queue/queue-view.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import { type Batch, hasAddedTests, UNCHECKED } from '#domain/queue/merge-policy.ts';
+import type { CheckedTask, QueueView } from '#domain/queue/queue-view.ts';
 import type { Candidate, CheckOutcome, MergeWorkspace } from '#work/merge-queue/port.ts';
 import type { DeclaredTests } from '#work/merge-queue/test-suites.ts';
 import type { Waiter } from '../outages.ts';

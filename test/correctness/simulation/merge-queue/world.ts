@@ -2,9 +2,9 @@
 
 import type { Clock } from '#base/time/clock.ts';
 import type { Millis } from '#base/values/ids.ts';
-import type { AgentResult } from '#consensus/tasks/task/evidence.ts';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { AgentResult } from '#domain/task/evidence.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import type { AttemptRunner } from '#work/attempt/worker/worker-attempt.ts';
 import type { ExecutionResult } from '#work/executors/port.ts';

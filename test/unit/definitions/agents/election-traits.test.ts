@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Priority } from '#consensus/tasks/commands/command.ts';
 import { electionTraits } from '#definitions/agents/definition.ts';
+import type { Priority } from '#domain/commands/command.ts';
 
 interface Row {
   why: string;

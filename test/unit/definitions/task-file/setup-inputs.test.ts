@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
 import { inWorktrees, parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { levelOf } from '#domain/commands/level.ts';
 
 function tasksOf(inputs: string, keys = '') {
   const text = `workspace: worktree\nsetup: make\nsetupInputs: ${inputs}\ntasks: [{id: a, run: x, ${keys}}]`;

@@ -10,8 +10,8 @@ import {
   MAX_USAGE,
   MAX_WORK_CHARS,
 } from '#base/limits/tasks.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { checkCapabilities, checkWork, parseTaskFile, readTaskText } from '#definitions/task-file/task-file.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { commandExecutor } from '#work/executors/command.ts';
 import { chain, faults, refusal, taskA } from './task-files.ts';
 

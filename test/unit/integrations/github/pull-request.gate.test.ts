@@ -5,8 +5,8 @@ import type { Tool } from '#integrations/import/tool.ts';
 import { titleOf } from '#integrations/pull-request/description.ts';
 import { baseRemoteOf } from '#integrations/pull-request/remotes.ts';
 import { fetchBase } from '#runs/result/landing-base.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
 import { finish, read, startedRun, type TestRepository } from '../../../support/worktree/repository.ts';
 import { withoutDelays } from '../import/github-answers.ts';
 

@@ -7,9 +7,9 @@ import type { PullRequestWork } from '#integrations/pull-request/port.ts';
 import { addressesOf } from '#integrations/pull-request/remotes.ts';
 import { pushRefs } from '#work/git/remote-refs.ts';
 import { pushResult } from '#work/worktree/result/remote.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
+import { taskSaying } from '../../../support/domain/evidence.ts';
 import { GitLab, PROJECT_PAGE } from '../../../support/gitlab.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
-import { taskSaying } from '../../../support/tasks/evidence.ts';
 import { commitOn } from '../../../support/worktree/queue.ts';
 import { read, startedRun, write } from '../../../support/worktree/repository.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { readAnswer } from '#integrations/gitlab/answer.ts';
 import { creationOptions } from '#integrations/gitlab/options.ts';
 import { bodyOf, type Work } from '#integrations/pull-request/description.ts';
-import { mergedTask, taskSaying } from '../../../support/tasks/evidence.ts';
+import { mergedTask, taskSaying } from '../../../support/domain/evidence.ts';
 
 /** The title and the description as `Gitlab::PushOptions` and `PushOptionsHandlerService` read them. */
 function received(work: Work): { readonly title: string; readonly description: string } {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ABANDONED } from '#consensus/tasks/task/submission-gate.ts';
+import { ABANDONED } from '#domain/task/submission-gate.ts';
 import { applyImport, pruneTasks } from '#integrations/import/apply.ts';
 import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
 import { planImport } from '#integrations/import/plan.ts';

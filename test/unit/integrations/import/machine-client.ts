@@ -1,8 +1,8 @@
 import { SwarmError } from '#base/errors/errors.ts';
-import { toDetail, toJson } from '#consensus/tasks/task/task-json.ts';
+import { toDetail, toJson } from '#domain/task/task-json.ts';
 import type { ClusterClient } from '#swarm/client/client.ts';
 import type { Query } from '#swarm/port.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 
 /** A client of a swarm without processes: commands are applied to a task machine at once. */
 export function machineClient(): { readonly log: Log; readonly client: ClusterClient } {

@@ -7,7 +7,7 @@ import { ItemMarking } from '#integrations/import/marking.ts';
 import { markdownSource } from '#integrations/import/sources.ts';
 import type { Tool } from '#integrations/import/tool.ts';
 import { beadCloser, issueCloser } from '#integrations/import/write-back.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 import { failed, succeeded, withoutDelays } from './github-answers.ts';
 
 const task = { ...TASK, id: 'T002', title: 'Prüfe es', endedAt: Date.parse('2026-06-01T12:00:00Z') };

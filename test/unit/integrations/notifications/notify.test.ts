@@ -6,8 +6,8 @@ import type { Message } from '#integrations/notifications/message.ts';
 import { Notifier, openNotifier } from '#integrations/notifications/notify.ts';
 import { type Send, senderTo } from '#integrations/notifications/senders.ts';
 import { valueFilter } from '#work/checks/held/filter.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 import { STATUS } from '../../../support/forge/readings.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
 
 const WAITING = { ...TASK, state: 'parked', reason: 'tests fail', code: 'VERIFY_FAILED' } as const;
 const OVER = { state: 'finished', summary: 'over' } as const;

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { plain } from '#base/shell/plain-text.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { markdownCode, markdownText, titleText } from '#integrations/pull-request/text.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
+import { mergedTask, taskSaying } from '../../../support/domain/evidence.ts';
 import { markupText, nodesOf } from '../../../support/markdown.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
-import { mergedTask, taskSaying } from '../../../support/tasks/evidence.ts';
 
 const MARKER = '<!-- raft-manager -->';
 

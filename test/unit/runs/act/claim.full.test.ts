@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { Claim } from '#surfaces/api/client-port.ts';
 import type { CreateSwarmOptions } from '#surfaces/api/create-swarm.ts';
 import type { Assignment } from '#surfaces/api/work.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { followUpId, followUpSpec } from '#runs/act/follow-up-task.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 
 const SETTINGS = {
   requires: ['rust'],

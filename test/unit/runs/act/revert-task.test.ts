@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { markReverted, revertSourceOf } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { dependentsOf } from '#runs/act/revert-target.ts';
 import { checkRevertible, revertSpec } from '#runs/act/revert-task.ts';
 

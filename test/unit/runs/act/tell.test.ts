@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { tellTask } from '#runs/act/tell.ts';
 import { Project } from '#runs/project/project.ts';
 import { execute, recordOf } from '#swarm/client/task-requests.ts';

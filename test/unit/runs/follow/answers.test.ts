@@ -3,8 +3,8 @@ import { MAX_WORK_CHARS } from '#base/limits/tasks.ts';
 import { splitBlocks } from '#prompts/blocks.ts';
 import { outcomeOf, type RepairResult } from '#runs/follow/outcome.ts';
 import { answersIn, MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt } from '#runs/follow/prompt.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 import { comment } from '../../../support/forge/readings.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
 
 describe('the prompt', () => {
   const repairWith = (text: string): Repair => {

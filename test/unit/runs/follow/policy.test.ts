@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { MAX_FOLLOW_ITEMS, MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { Author, Comment, PullRequestState } from '#integrations/forge.ts';
 import { assess, bareFacts, earlierComments, hasWork, isRoundDue } from '#runs/follow/policy.ts';
 import { observationOf } from '#runs/follow/status.ts';

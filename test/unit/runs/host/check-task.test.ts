@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { planCheck, planRound } from '#runs/host/check-task.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
-import { GoalLog } from '../../../support/tasks/goal-log.ts';
+import { GoalLog } from '../../../support/domain/goal-log.ts';
 
 function checkWith(defaults: object) {
   const log = new GoalLog({ tester: { model: 'opus' } });

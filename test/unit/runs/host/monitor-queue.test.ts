@@ -6,7 +6,7 @@ import { RunMonitor } from '#runs/host/monitor.ts';
 import type { Query } from '#swarm/port.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { valueFilter } from '#work/checks/held/filter.ts';
-import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { FAILURE, ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 async function follow(log: ShownQueue) {
   const [messages, notices]: [Message[], string[]] = [[], []];

@@ -2,17 +2,17 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { systemClock } from '#base/time/clock.ts';
-import { gateOfSubmission } from '#consensus/tasks/task/submission-gate.ts';
-import { bareId, renameTask } from '#consensus/tasks/task/task-id.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { gateOfSubmission } from '#domain/task/submission-gate.ts';
+import { bareId, renameTask } from '#domain/task/task-id.ts';
+import { toJson } from '#domain/task/task-json.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { RunMonitor } from '#runs/host/monitor.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import { noticeOfRun } from '#swarm/client/run-view.ts';
 import type { Notice } from '#swarm/port.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
-import { Log } from '../../../support/tasks/log.ts';
-import { ReserveLog } from '../../../support/tasks/reserve-log.ts';
+import { Log } from '../../../support/domain/log.ts';
+import { ReserveLog } from '../../../support/domain/reserve-log.ts';
 
 type Command = Parameters<Log['apply']>[0];
 

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { READINESS_NAMESPACE } from '#consensus/tasks/run/succession.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import { READINESS_NAMESPACE } from '#domain/run/succession.ts';
 import { nightWarning, type Readiness } from '#runs/host/night-check.ts';
 import { reportWrites } from '#runs/host/stand-in-reporter.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { answerOf } from '#swarm/server/queries.ts';
-import { PLAN, RunLog } from '../../../support/tasks/run-log.ts';
+import { PLAN, RunLog } from '../../../support/domain/run-log.ts';
 
 const UNTRUSTED = { to: 'host', reason: 'no trust' } as const;
 const OTHER_LOGIN = { to: 'pull-request', reason: 'another login' } as const;

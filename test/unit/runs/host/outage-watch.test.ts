@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { outageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { OutageWatch } from '#runs/host/outage-watch.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 

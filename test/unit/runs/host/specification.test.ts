@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { MAX_GOAL_CHARS, MAX_SPECIFICATION_CHARS } from '#base/limits/tasks.ts';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { levelOf } from '#domain/commands/level.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 
 test.each([
   { length: MAX_SPECIFICATION_CHARS, level: 10 },

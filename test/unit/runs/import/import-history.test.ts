@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { warningsIn } from '#runs/import/import-history.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 
 test.each([
   { run: 'finished', task: 'completed', warnings: ['run r has already completed a;'] },

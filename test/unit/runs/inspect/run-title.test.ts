@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { runTitleOf } from '#runs/inspect/run-title.ts';
 
 test.each<{ titles: string[]; spec: object; expected: string | null | undefined }>([

@@ -1,7 +1,7 @@
 /** The landing with which the starting machine delivers what a stand-in has finished. */
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#domain/task/task.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';
 import { landEndedRun } from '#runs/act/land-ended.ts';
 import { landOnce } from '#runs/land/land-once.ts';

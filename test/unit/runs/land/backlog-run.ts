@@ -1,8 +1,8 @@
 /** A `MergedRun` with `unfinished: skip`, whose task `a` is merged while `b` waits for an approval. Real workers do both. */
-import { dueCheck } from '#consensus/tasks/goal/due-steps.ts';
-import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
-import { commandFor } from '#consensus/tasks/task/decision.ts';
-import { PROMPT_WORK, WORKTREE_WORK } from '#consensus/tasks/task/task.ts';
+import { dueCheck } from '#domain/goal/due-steps.ts';
+import { narrowGoal } from '#domain/goal/scope.ts';
+import { commandFor } from '#domain/task/decision.ts';
+import { PROMPT_WORK, WORKTREE_WORK } from '#domain/task/task.ts';
 import type { Landing } from '#runs/land/landing-outcome.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type HostOptions, type MergedRun, mergedRun, type Plan } from './merged-run.ts';

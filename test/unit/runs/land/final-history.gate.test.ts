@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { commandFor } from '#consensus/tasks/task/decision.ts';
-import { isRevert } from '#consensus/tasks/task/reverts.ts';
+import { commandFor } from '#domain/task/decision.ts';
+import { isRevert } from '#domain/task/reverts.ts';
 import { describeAnswer } from '#runs/act/item-follow-up.ts';
 import { awaitRevert, startRevert } from '#runs/act/revert.ts';
 import { planRevert } from '#runs/act/revert-plan.ts';

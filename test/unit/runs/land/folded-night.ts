@@ -1,9 +1,9 @@
 /** A `MergedRun` of a backlog with `history: items`. Its scripted agents add neighbouring lines, repair them, and give up. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { dueCheck, listDueRemovals } from '#consensus/tasks/goal/due-steps.ts';
-import { narrowGoal } from '#consensus/tasks/goal/scope.ts';
-import { unusedId } from '#consensus/tasks/task/task-id.ts';
+import { dueCheck, listDueRemovals } from '#domain/goal/due-steps.ts';
+import { narrowGoal } from '#domain/goal/scope.ts';
+import { unusedId } from '#domain/task/task-id.ts';
 import { planRemoval } from '#runs/host/removal-task.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import type { Script } from '../../work/attempt/worktree-swarm.ts';

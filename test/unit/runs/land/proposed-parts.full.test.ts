@@ -2,7 +2,7 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { commandFor } from '#consensus/tasks/task/decision.ts';
+import { commandFor } from '#domain/task/decision.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { RESULT } from './merged-run.ts';
 import { proposed } from './proposed-backlog.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { runPlan } from '#index.ts';
 import { landEndedRun } from '#runs/act/land-ended.ts';
 import { awaitRevert, type Revert, startRevert } from '#runs/act/revert.ts';

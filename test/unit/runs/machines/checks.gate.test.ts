@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { chooseAddress } from '#runs/machines/address.ts';
 import { checkSameRemote, describeRemote, hasFileAt } from '#runs/machines/repository.ts';
 import { checkTargetCurrent } from '#runs/result/shared-result.ts';

@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { planCheck } from '#runs/host/check-task.ts';
 import { startDueCheck } from '#runs/host/goal-checker.ts';
 import { readinessFor } from '#runs/host/night-check.ts';

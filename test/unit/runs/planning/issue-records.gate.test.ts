@@ -5,9 +5,9 @@ import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts'
 import { draftPlan } from '#runs/planning/draft.ts';
 import { listDivisions } from '#runs/planning/tickets.ts';
 import { claimIssues, lockSelection, readPlannings } from '#swarm/data-dir/plannings.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
 import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
 import { write } from '../../../support/worktree/repository.ts';
 
 const SPENT = { budget: { ...RUN.budget, exhausted: 'the budget is used up' } };

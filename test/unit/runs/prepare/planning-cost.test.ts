@@ -1,7 +1,7 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { recordPlanning, unclaimedPlanning } from '#runs/prepare/planning-cost.ts';
 import { claimPlanningFiles, readPlanningCosts } from '#swarm/data-dir/planning-costs.ts';
 import { storedRunCosts } from '#swarm/data-dir/run-costs.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { limitsOf } from '#consensus/tasks/task/usage.ts';
+import { limitsOf } from '#domain/task/usage.ts';
 import { planLaterRun } from '#runs/prepare/continuation.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import { planResume } from '#runs/prepare/resume.ts';

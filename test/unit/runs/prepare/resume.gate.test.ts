@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { cancelRun } from '#runs/act/cancel.ts';
 import { stopRun } from '#runs/act/stop.ts';
 import { admissionOf } from '#runs/host/adapter/admission.ts';

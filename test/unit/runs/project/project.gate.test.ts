@@ -1,6 +1,6 @@
 /** The runs of one project, side by side, and its default run. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { isSettled } from '#consensus/tasks/task/task.ts';
+import { isSettled } from '#domain/task/task.ts';
 import { cancelRun } from '#runs/act/cancel.ts';
 import { decideTask } from '#runs/act/decide.ts';
 import { addFollowUp } from '#runs/act/follow-up.ts';

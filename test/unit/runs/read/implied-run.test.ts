@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { QueueJson } from '#consensus/tasks/queue/queue-view.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { QueueJson } from '#domain/queue/queue-view.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { impliedRun, type RunPurpose } from '#runs/read/implied-run.ts';
-import { RUN } from '../../../support/tasks/ended-task.ts';
+import { RUN } from '../../../support/domain/ended-task.ts';
 
 const RUNS: Readonly<Record<string, Partial<RunJson>>> = {
   running: { state: 'running' },

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { markReverted, revertSourceOf } from '#consensus/tasks/task/reverts.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { markReverted, revertSourceOf } from '#domain/task/reverts.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { laterRevertsAmong } from '#runs/read/later-reverts.ts';
 import { entryOf } from '#surfaces/board/run-list.ts';
@@ -11,8 +11,8 @@ import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { historyLines, runTable } from '#surfaces/cli/view/runs.ts';
 import { listAnswer, runAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';
-import { RUN } from '../../../support/tasks/ended-task.ts';
-import { mergedTask } from '../../../support/tasks/evidence.ts';
+import { RUN } from '../../../support/domain/ended-task.ts';
+import { mergedTask } from '../../../support/domain/evidence.ts';
 
 const VIEW = { command: 'raft-manager', now: RUN.createdAt, hasNewPlan: false };
 const LANDED = { into: 'main', pullRequest: null, error: null };

@@ -1,14 +1,14 @@
 /** What every machine says about the night of a run, from its record alone. */
 import { expect, test } from 'vitest';
-import type { FollowStatus } from '#consensus/tasks/run/follow.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { encodeJournal, NO_TRIES } from '#runs/record/follow-journal.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { historyLines } from '#surfaces/cli/view/runs.ts';
 import { describeRun } from '#views/history.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
 
 const SHOWN = { command: 'raft-manager', hasNewPlan: false, now: 0 };
 const at = (hour: number, minute = 0): number => new Date(2030, 0, 2, hour, minute).getTime();

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { taskAfter } from '#runs/inspect/progress.ts';
 import { Project } from '#runs/project/project.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';

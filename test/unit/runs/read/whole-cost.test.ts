@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { reportJson } from '#runs/host/report.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
@@ -13,7 +13,7 @@ import { historyLines, runTable } from '#surfaces/cli/view/runs.ts';
 import { listAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
 
 const usd = (dollars: number): Usage => ({ ...NO_USAGE, turns: 1, inputTokens: 100, costMicros: dollars * 1e6 });
 const planned = (planning: Usage): Partial<RunJson> => ({ settings: JSON.stringify({ format: 1, planning }) });

@@ -2,9 +2,9 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { encodeSettings, settingsOf, taskFileOf, worksInOriginal } from '#runs/record/settings.ts';
 import { planSwarm } from '#swarm/hosting/plan-swarm.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';

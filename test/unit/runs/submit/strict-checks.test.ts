@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { checkStrictKept } from '#runs/submit/strict-checks.ts';
-import { MergeLog } from '../../../support/tasks/merge-log.ts';
+import { MergeLog } from '../../../support/domain/merge-log.ts';
 
 test('a resumed run can neither add nor remove strict for tasks in worktrees', () => {
   const { spec: plain } = new MergeLog('a').task('r/a');

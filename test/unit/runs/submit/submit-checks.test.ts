@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import type { TaskDefaults } from '#definitions/task-file/fields.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { checkNotLoosened, defaultsFor } from '#runs/submit/submit-checks.ts';
 import type { SubmitContext, SubmitTarget } from '#runs/submit/submit-target.ts';
 

@@ -9,7 +9,7 @@ import { createSwarmFolder } from '#swarm/data-dir/roster.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { BOOTSTRAP_DEFAULTS, planFromOptions } from '#swarm/hosting/bootstrap.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { readInlineTasks } from '../../definitions/task-file/task-files.ts';
 
 const OWN = 'raft-manager-1';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { RunSettings } from '#runs/record/settings.ts';
 import { joinRun } from '#runs/submit/submit-base.ts';
 import type { SubmitTarget } from '#runs/submit/submit-target.ts';

@@ -1,9 +1,9 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { levelOf } from '#consensus/tasks/commands/level.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
+import { levelOf } from '#domain/commands/level.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { planWorktrees } from '#runs/submit/worktree-plan.ts';
 import { watchCheckout } from '#work/git/changes.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { whySlow } from '#siblings/performance-benchmarker/why-slow.ts';
-import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { FAILURE, ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 function why(log: ShownQueue, only?: string) {
   return whySlow({ machine: log.machine, now: log.at, nodes: [], silent: [], hasQuorum: true }, only);

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import { Times } from '#siblings/performance-benchmarker/measure.ts';
 import type { NodeMeasurement } from '#siblings/performance-benchmarker/requests.ts';
 import { type WhySlow, whySlow } from '#siblings/performance-benchmarker/why-slow.ts';
-import { Log } from '../../../support/tasks/log.ts';
-import { RunLog } from '../../../support/tasks/run-log.ts';
+import { Log } from '../../../support/domain/log.ts';
+import { RunLog } from '../../../support/domain/run-log.ts';
 
 const MINUTE = 60_000;
 

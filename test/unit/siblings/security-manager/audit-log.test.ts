@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_AUDIT_RECORDS } from '#base/limits/security.ts';
-import type { RecordWrite } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { RecordWrite } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import {
   type AuditEvent,
   type AuditStore,
@@ -12,7 +12,7 @@ import {
   type StoredValue,
   verifyChain,
 } from '#siblings/security-manager/audit-log.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 
 function raised(): Log {
   const log = new Log();

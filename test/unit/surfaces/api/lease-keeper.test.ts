@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import type { RenewCommand } from '#consensus/tasks/commands/command.ts';
-import type { ResultValues } from '#consensus/tasks/commands/result.ts';
+import type { RenewCommand } from '#domain/commands/command.ts';
+import type { ResultValues } from '#domain/commands/result.ts';
 import type { RunChange } from '#runs/read/watch.ts';
 import { LeaseKeeper } from '#surfaces/api/lease-keeper.ts';
 import { Notices } from '#surfaces/api/notices.ts';

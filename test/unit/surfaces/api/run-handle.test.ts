@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { RunHandle } from '#surfaces/api/run-handle.ts';
 import { openHosting } from '#surfaces/api/run-hosting.ts';
 import { newRunKey, runFolderOf, saveArchive } from '#swarm/data-dir/run-folder.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS, MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { runWork, type Work } from '#surfaces/api/work.ts';
 
 const ABOUT = {

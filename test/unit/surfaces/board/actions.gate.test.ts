@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { serveBoard } from '#surfaces/board/main.ts';
 import type { OpenedTask } from '#surfaces/board/task-wire.ts';

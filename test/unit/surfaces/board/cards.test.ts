@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type CachedTask, Cards, cardOf, choicesFor, columnOf, costOf } from '#surfaces/board/cards.ts';
 import type { Choice, Column } from '#surfaces/board/wire.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 
 const PROMPT: CachedTask = { ...TASK, state: 'queued', isPrompt: true, attempts: 1 };
 const SERVICE = { kind: 'service' } as const;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Review } from '#consensus/tasks/task/evidence.ts';
+import type { Review } from '#domain/task/evidence.ts';
 import { changesIn } from '#surfaces/board/changes.ts';
 import { findingsOn } from '#surfaces/board/findings.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';

@@ -4,7 +4,7 @@ import { Cards } from '#surfaces/board/cards.ts';
 import { overviewOfRun } from '#swarm/client/run-view.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { runEntry } from '../../../support/board/scripted-server.ts';
-import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { FAILURE, ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 function follow(log: ShownQueue, cards = new Cards('run')) {
   return (id: string) => {

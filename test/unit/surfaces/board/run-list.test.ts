@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RunJson, RunState } from '#consensus/tasks/run/run.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { RunJson, RunState } from '#domain/run/run.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { chooseRun, entryOf } from '#surfaces/board/run-list.ts';
 
 /** `b:running a:finished`, newest first. */

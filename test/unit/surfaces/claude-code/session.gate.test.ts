@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import type { ClaimCommand } from '#consensus/tasks/commands/command.ts';
+import type { ClaimCommand } from '#domain/commands/command.ts';
 import {
   openPlayground,
   RECORDED,

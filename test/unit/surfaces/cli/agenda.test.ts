@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
 
 const VIEW = { command: 'rm', now: RUN.createdAt, hasNewPlan: false };
 

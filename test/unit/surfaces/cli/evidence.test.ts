@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { evidenceSummaryLines, labelledLines } from '#surfaces/cli/view/evidence.ts';
 import { runPage } from '#surfaces/cli/view/run-page.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { describeTask } from '#views/history.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
-import { mergedTask, REVIEW, taskSaying, VERIFICATION } from '../../../support/tasks/evidence.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
+import { mergedTask, REVIEW, taskSaying, VERIFICATION } from '../../../support/domain/evidence.ts';
 
 const REPORT = { run: RUN, swarm: 's', coordinator: 'n1', term: 1, elections: 1, durationMs: 1, exhausted: null };
 const { tests: _tests, parentTests: _parentTests, ...UNCOUNTED } = VERIFICATION;

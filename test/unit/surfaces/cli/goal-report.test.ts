@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { GoalCheck, GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { TaskDetail, TaskJson } from '#consensus/tasks/task/task.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { GoalCheck, GoalJson } from '#domain/goal/goal.ts';
+import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { bodyOf, titleOf } from '#integrations/pull-request/description.ts';
 import { hasSucceeded, outcomeOf, type RunReport, reportJson } from '#runs/host/report.ts';
 import { publicRun } from '#runs/read/public-run.ts';
@@ -18,9 +18,9 @@ import { historyLines, runTable } from '#surfaces/cli/view/runs.ts';
 import { recordLines } from '#surfaces/cli/view/task-record.ts';
 import { listAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
+import { GoalLog } from '../../../support/domain/goal-log.ts';
 import { markupText, nodesOf } from '../../../support/markdown.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
-import { GoalLog } from '../../../support/tasks/goal-log.ts';
 
 const VIEW = { command: 'raft-manager', now: RUN.createdAt, hasNewPlan: false };
 const MET = { id: 'starts', text: 'It starts.', status: 'met', evidence: 'exit 0' } as const;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
 import { LogFilter } from '#surfaces/cli/view/log-filter.ts';
 import { runLine } from '#surfaces/cli/view/run-lines.ts';
 import { RunProgress } from '#surfaces/cli/view/run-progress.ts';

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import type { Decision } from '#consensus/tasks/task/decision.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { Decision } from '#domain/task/decision.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { checkChoice, checkDecision, checkMayDecide } from '#runs/act/decide.ts';
 import { type ReviewTerminal, reviewTasks } from '#surfaces/cli/review-dialogue.ts';
 import { decidedLines, listedLines } from '#surfaces/cli/view/review.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 
 const LONG = `make\u202E ${'x'.repeat(3_000)}`;
 

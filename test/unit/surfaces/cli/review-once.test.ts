@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { endingLines, taskNeed } from '#surfaces/cli/view/ending.ts';
 import { decidedLines, headerLines, listedLines, outputLines, reminderLines } from '#surfaces/cli/view/review.ts';
 import { wrapLines } from '#surfaces/cli/view/wrap.ts';
 import { stopOf } from '#work/attempt/endings/stops.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 
 const PARKED: TaskDetail = {
   ...TASK,

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '#consensus/tasks/task/decision.ts';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import { choicesOf, type Decision, dependentsOf, waitsForPerson } from '#domain/task/decision.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { type ReviewTerminal, reviewTasks } from '#surfaces/cli/review-dialogue.ts';
 import { decidedLines, headerLines, listedLines } from '#surfaces/cli/view/review.ts';
 import { recordLines } from '#surfaces/cli/view/task-record.ts';
 import { ANNOUNCEMENTS, lastVerifyOutput } from '#views/check-output.ts';
-import { TASK } from '../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 
 const WAITING: TaskDetail = {
   ...TASK,

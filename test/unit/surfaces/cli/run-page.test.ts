@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { AttemptJson, TaskJson } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { AttemptJson, TaskJson } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { runPage } from '#surfaces/cli/view/run-page.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
 
 const EVIL = '</pre><script>alert(1)</script>\u202E';
 const usage = { ...NO_USAGE, turns: 1, inputTokens: 1_000, costMicros: 1_500_000, model: `large${EVIL}` };

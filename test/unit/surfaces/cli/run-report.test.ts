@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { markParked } from '#consensus/tasks/task/attempt-outcome.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { markParked } from '#domain/task/attempt-outcome.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { reportJson } from '#runs/host/report.ts';
 import { agendaLines } from '#surfaces/cli/view/agenda.ts';
 import { listedLines } from '#surfaces/cli/view/review.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { recordLines } from '#surfaces/cli/view/task-record.ts';
-import { HOOK, RUN, TASK } from '../../../support/tasks/ended-task.ts';
+import { HOOK, RUN, TASK } from '../../../support/domain/ended-task.ts';
 
 const SHOWN = { command: 'raft-manager' };
 

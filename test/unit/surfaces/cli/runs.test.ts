@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import { noTasks, type TaskJson } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { noTasks, type TaskJson } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { stagesOf } from '#runs/prepare/plan.ts';
 import { historyLines, previewLines, runTable } from '#surfaces/cli/view/runs.ts';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { describeRun } from '#views/history.ts';
-import { RUN, TASK } from '../../../support/tasks/ended-task.ts';
-import { RunLog } from '../../../support/tasks/run-log.ts';
+import { RUN, TASK } from '../../../support/domain/ended-task.ts';
+import { RunLog } from '../../../support/domain/run-log.ts';
 
 const VIEW = { command: 'rm', now: RUN.createdAt + 300_000 };
 const USAGE = { ...NO_USAGE, turns: 2, inputTokens: 100, costMicros: 1_500_000 };

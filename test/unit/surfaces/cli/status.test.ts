@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { configuration } from '#base/protocol/state.ts';
 import type { NodeId } from '#base/values/ids.ts';
-import { noTasks } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { noTasks } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { briefLine, changedLines, type Look, stateWords, statusLines } from '#surfaces/cli/view/status.ts';
 import type { ClusterStatus, NodeJson } from '#swarm/client/status.ts';
 

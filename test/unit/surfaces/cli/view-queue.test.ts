@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { toDetail } from '#consensus/tasks/task/task-json.ts';
+import { toDetail } from '#domain/task/task-json.ts';
 import { queueLines } from '#surfaces/cli/view/queue.ts';
 import { runFrame } from '#surfaces/cli/view/run-frame.ts';
 import { runLine } from '#surfaces/cli/view/run-lines.ts';
@@ -11,7 +11,7 @@ import { recordLines } from '#surfaces/cli/view/task-record.ts';
 import { overviewOfRun } from '#swarm/client/run-view.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { describeRun } from '#views/history.ts';
-import { FAILURE, ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { FAILURE, ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 const LOCKED = 'retrying after an error: cannot lock ref';
 

@@ -3,15 +3,15 @@ import { describe, expect, test } from 'vitest';
 import { plain } from '#base/shell/plain-text.ts';
 import { nodeId, term } from '#base/values/ids.ts';
 import type { NodeStatus } from '#consensus/node/port.ts';
-import type { TaskEvent } from '#consensus/tasks/machine/change.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskEvent } from '#domain/machine/change.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { runFrame } from '#surfaces/cli/view/run-frame.ts';
 import { runLine } from '#surfaces/cli/view/run-lines.ts';
 import { type ProgressEvent, RunProgress, type RunView } from '#surfaces/cli/view/run-progress.ts';
 import { colours, noColours, width } from '#surfaces/cli/view/table.ts';
 import type { Notice } from '#swarm/port.ts';
-import { HOOK, TASK } from '../../../support/tasks/ended-task.ts';
+import { HOOK, TASK } from '../../../support/domain/ended-task.ts';
 
 const NO_COUNTS: RunView['counts'] = {
   queued: 0,

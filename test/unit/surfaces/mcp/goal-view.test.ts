@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { GoalJson } from '#consensus/tasks/goal/goal.ts';
-import type { RunJson } from '#consensus/tasks/run/run.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import type { TaskJson } from '#domain/task/task.ts';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
-import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 const GOAL: GoalJson = {
   text: null,

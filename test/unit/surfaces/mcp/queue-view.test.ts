@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runAnswer } from '#surfaces/mcp/run-view.ts';
-import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 test('run_status has the queue and the phases, and marks the text of commands as data', () => {
   const log = new ShownQueue('a', 'b');

@@ -1,7 +1,7 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { optionsOf, sourceOf, withPromptExecutor } from '#runs/delegate/delegated-plan.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { loadRoster, updateRoster } from '#swarm/data-dir/roster.ts';

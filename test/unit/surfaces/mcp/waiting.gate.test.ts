@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
 import type { Session } from '#surfaces/mcp/session.ts';
 import { eventually, openPlayground, type SmallSwarm, startSwarm } from '../../../support/claude-code/playground.ts';
 import { connectClient, type Taken, type TestClient } from '../../../support/mcp/client.ts';

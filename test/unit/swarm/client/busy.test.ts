@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { requestedPauseMs } from '#base/time/request-retry.ts';
 import { logIndex, term } from '#base/values/ids.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { CommandSession } from '#swarm/client/session.ts';
 import { packError, unpackError } from '#swarm/client/wire.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { SwarmError } from '#base/errors/errors.ts';
-import type { SubmitCommand, TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { ABANDONED } from '#consensus/tasks/task/submission-gate.ts';
+import type { SubmitCommand, TaskCommand } from '#domain/commands/command.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import { ABANDONED } from '#domain/task/submission-gate.ts';
 import { isLarge, submitLarge } from '#swarm/client/large-submission.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { clientOf, LARGE } from './large-submission.ts';
 
 function upgraded(): Log {

@@ -1,12 +1,12 @@
 import { expect } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_COMMAND_BYTES } from '#base/limits/log.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { SubmitCommand } from '#consensus/tasks/commands/command.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { SubmitCommand } from '#domain/commands/command.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import type { Swarm } from '#swarm/port.ts';
-import type { Log } from '../../../support/tasks/log.ts';
+import type { Log } from '../../../support/domain/log.ts';
 
 /** A client that reaches the log with its first `commands` commands only. */
 export function clientOf(log: Log, commands = Number.POSITIVE_INFINITY): Pick<Swarm, 'execute' | 'query'> {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
 import { clientOfRun, type TaskClient } from '#swarm/client/run-view.ts';
 import { answerOf } from '#swarm/server/queries.ts';
 import { checkedTaskOf, type WorktreeTask } from '#work/attempt/open-attempt.ts';
 import { setupKeyOf } from '#work/merge-queue/setup-outage.ts';
-import { RunLog } from '../../../support/tasks/run-log.ts';
+import { RunLog } from '../../../support/domain/run-log.ts';
 
 const BASE = 'b'.repeat(40);
 const claimant = { id: 'me', capabilities: ['worktree-work'] };

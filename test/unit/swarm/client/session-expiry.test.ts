@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_SESSION_RESULTS } from '#base/limits/tasks.ts';
 import { logIndex, term } from '#base/values/ids.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { TaskResult } from '#consensus/tasks/commands/result.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import type { TaskResult } from '#domain/commands/result.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { CommandSession } from '#swarm/client/session.ts';
 
 /** A machine and the log in front of it, as far as a session sees them. */

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { logIndex, term } from '#base/values/ids.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { SubmitCommand } from '#consensus/tasks/commands/command.ts';
-import type { TaskResult } from '#consensus/tasks/commands/result.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
+import type { SubmitCommand } from '#domain/commands/command.ts';
+import type { TaskResult } from '#domain/commands/result.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { CommandSession } from '#swarm/client/session.ts';
 
 /** A log of its own with a machine behind it; `trouble` decides what happens to each command on the way. */

@@ -4,12 +4,12 @@ import { configuration, type SnapshotMeta } from '#base/protocol/state.ts';
 import { type ClusterId, logIndex, type NodeId, term } from '#base/values/ids.ts';
 import { startInstance } from '#compose/instance.ts';
 import { openWal } from '#consensus/storage/wal.ts';
-import { TaskMachine } from '#consensus/tasks/machine/machine.ts';
+import { TaskMachine } from '#domain/machine/machine.ts';
 import { weightWrite } from '#siblings/quorum-manager/policy.ts';
 import { ClusterClient } from '#swarm/client/client.ts';
 import { completeState } from '#swarm/data-dir/stored-state.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { found, idle } from '../../../support/swarm/instances.ts';
-import { Log } from '../../../support/tasks/log.ts';
 
 /** A log of tasks, and a machine that has come only to `held` of its entries. */
 function halfApplied({ entries: count, held }: { readonly entries: number; readonly held: number }) {

@@ -4,7 +4,7 @@ import { SnapshotEncoder } from '#consensus/storage/snapshot-file.ts';
 import { nameOf } from '#swarm/data-dir/blob-store.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
 import { type Backup, decodeBackup, encodeBackup, initialStateOf } from '#swarm/recovery/backup-file.ts';
-import { iterated, Log } from '../../../support/tasks/log.ts';
+import { iterated, Log } from '../../../support/domain/log.ts';
 
 const ROSTER: Roster = {
   format: 1,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { type NodeId, nodeId } from '#base/values/ids.ts';
-import type { Instance } from '#consensus/tasks/machine/state.ts';
+import type { Instance } from '#domain/machine/state.ts';
 import { Auditor, type HashReport } from '#swarm/server/auditor.ts';
 import { ManualClock } from '../../../support/swarm/manual-clock.ts';
 

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import { submitLarge } from '#swarm/client/large-submission.ts';
 import { Coordinator } from '#swarm/server/coordinator.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { clientOf, LARGE } from '../client/large-submission.ts';
 
 beforeEach(() => {

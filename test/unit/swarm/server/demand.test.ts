@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ClientConnection } from '#consensus/transport/client-connection.ts';
 import { Callers, type Demand, IdleTimer, isNeeded } from '#swarm/server/demand.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 
 const isOwn = (member: string): boolean => member === 'own';
 const peer = (id: string, lastContactMs: number | undefined) => ({ id, lastContactMs }) as Demand['peers'][number];

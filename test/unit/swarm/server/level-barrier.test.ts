@@ -2,11 +2,11 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { logIndex } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import { LevelBarrier } from '#swarm/server/level-barrier.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { idle, stand } from '../../../support/swarm/instances.ts';
-import { Log } from '../../../support/tasks/log.ts';
 
 test('the first command of a new log raises its level, though a member never starts', async () => {
   const { client } = await stand({ instances: 3, absent: 1, executor: idle });

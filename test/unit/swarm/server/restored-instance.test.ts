@@ -4,11 +4,11 @@ import { configuration } from '#base/protocol/state.ts';
 import { swarmFolder } from '#base/state/state-layout.ts';
 import { logIndex, nodeId } from '#base/values/ids.ts';
 import type { Node } from '#consensus/node/node.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import type { ApplyResult } from '#consensus/tasks/machine/machine.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import type { ApplyResult } from '#domain/machine/machine.ts';
 import { Instance, type InstanceOptions } from '#swarm/server/instance.ts';
 import { Worker } from '#work/attempt/worker/worker.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 
 const ID = nodeId('n1');
 const URL = 'ws://127.0.0.1:4000';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
 import type { LinkRole } from '#consensus/transport/port.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
 import { REQUEST } from '#swarm/client/wire.ts';
 import { checkCommand, checkControl, checkDocuments, checkQuery, checkRequest } from '#swarm/server/roles.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createSwarmTools, type SwarmToolsOptions } from '#swarm/server/swarm-tools.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 
 const PLACE = { run: 'tasks', base: 'a'.repeat(40), verify: 'npm test' };
 const REVIEWED = { ...PLACE, review: { model: 'opus' } };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
 import { DEFAULT_AGENT } from '#definitions/agents/places.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';
 import { openSwarm } from '../../surfaces/api/swarms.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { toJson } from '#domain/task/task-json.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { overviewOf } from '#swarm/server/queries.ts';
 import { SwarmMetrics, type SwarmView } from '#swarm/telemetry/swarm-metrics.ts';
-import { Log } from '../../../support/tasks/log.ts';
-import { ShownQueue } from '../../../support/tasks/shown-queue.ts';
+import { Log } from '../../../support/domain/log.ts';
+import { ShownQueue } from '../../../support/domain/shown-queue.ts';
 
 /** Applies commands, and tells the metrics what happened. */
 function watched(log: Log, metrics: SwarmMetrics): (body: Parameters<Log['apply']>[0]) => void {

@@ -1,13 +1,13 @@
 import { EventEmitter, once } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { PluginHost } from '#swarm/server/instance-plugin.ts';
 import { isSampled, otlpSettings, type Span } from '#swarm/telemetry/otlp.ts';
 import { OtlpExporter } from '#swarm/telemetry/otlp-exporter.ts';
 import { TaskTracer } from '#swarm/telemetry/task-tracer.ts';
+import { Log } from '../../../support/domain/log.ts';
+import { RunLog } from '../../../support/domain/run-log.ts';
 import { openCollector } from '../../../support/swarm/otlp-collector.ts';
-import { Log } from '../../../support/tasks/log.ts';
-import { RunLog } from '../../../support/tasks/run-log.ts';
 
 const ENDPOINT = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1/base/' };
 const never = (text: string): never => {

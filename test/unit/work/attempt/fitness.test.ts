@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { outcomeOfRound } from '#work/attempt/outcome.ts';
 import { Effort } from '#work/attempt/worker/effort.ts';
 import { foreignModel } from '#work/attempt/worker/fitness.ts';

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { planContextOf } from '#consensus/tasks/machine/plan-context.ts';
+import { planContextOf } from '#domain/machine/plan-context.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import { resumePrompt, taskPrompt } from '#work/executors/prompt.ts';
-import { Log } from '../../../support/tasks/log.ts';
+import { Log } from '../../../support/domain/log.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';
 
 test('an agent receives the goal and the summaries of its merged dependencies as data', async () => {

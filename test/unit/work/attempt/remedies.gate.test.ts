@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { UNFINISHED_NOTE } from '#work/attempt/worker/handover.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { unenforcedBudget } from '#work/executors/results/causes.ts';

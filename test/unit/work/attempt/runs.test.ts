@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { NodeId } from '#base/values/ids.ts';
 import { startInstance } from '#compose/instance.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { completeClaim } from '#runs/act/claim.ts';
 import { execute } from '#swarm/client/task-requests.ts';
 import { standingSwarm } from '#swarm/data-dir/discovery.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findingsOfTask } from '#consensus/tasks/findings/collect.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { findingsOfTask } from '#domain/findings/collect.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { reportParts } from '#views/report.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { taskPrompt } from '#work/executors/prompt.ts';

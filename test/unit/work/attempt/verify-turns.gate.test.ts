@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
-import { workPhaseOf } from '#consensus/tasks/task/task.ts';
+import { workPhaseOf } from '#domain/task/task.ts';
 import { takeVerifySeat } from '#work/checks/verify-seat.ts';
 import { read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from './worktree-swarm.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
 import { failsAlike } from '#work/checks/failure-signature.ts';
 import { PATH } from '../../../support/shell/playground.ts';

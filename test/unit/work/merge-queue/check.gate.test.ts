@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { changedFilesNotice } from '#consensus/tasks/queue/queue-record.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { changedFilesNotice } from '#domain/queue/queue-record.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';

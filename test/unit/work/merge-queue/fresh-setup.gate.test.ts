@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import { verifyCommit, verifyOnce } from '#runs/result/verify-commit.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { TestRepository, write } from '../../../support/worktree/repository.ts';

@@ -2,12 +2,12 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Millis, NodeId } from '#base/values/ids.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { UNFIT_FOR_RUN } from '#consensus/tasks/machine/stand-aside.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { UNFIT_FOR_RUN } from '#domain/machine/stand-aside.ts';
 import { QueueKeeper } from '#work/merge-queue/keeper.ts';
 import { LocalQueues } from '#work/merge-queue/queue-log.ts';
+import { on, SharedQueue } from '../../../support/domain/shared-queue.ts';
 import { createNodeClock, VirtualTime } from '../../../support/simulation/virtual-time.ts';
-import { on, SharedQueue } from '../../../support/tasks/shared-queue.ts';
 
 const SECOND: Millis = 1_000;
 

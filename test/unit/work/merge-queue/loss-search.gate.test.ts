@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import type { RequestView } from '#domain/queue/queue-view.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import type { SplitNotice } from '#work/merge-queue/split-text.ts';
 import { TestCheck } from '#work/merge-queue/test-check.ts';

@@ -2,7 +2,7 @@ import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { readResultTip } from '#work/worktree/result/result-branch.ts';
 import { finish, read, write } from '../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../attempt/worktree-swarm.ts';

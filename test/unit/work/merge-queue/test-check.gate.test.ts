@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { RequestedWork } from '#consensus/tasks/commands/queue-command.ts';
-import type { RequestView } from '#consensus/tasks/queue/queue-view.ts';
+import type { RequestedWork } from '#domain/commands/queue-command.ts';
+import type { RequestView } from '#domain/queue/queue-view.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import { TestCheck } from '#work/merge-queue/test-check.ts';
 import { recordFolder } from '#work/worktree/record/record.ts';

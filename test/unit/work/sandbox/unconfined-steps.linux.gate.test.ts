@@ -11,8 +11,8 @@ import { tasksOfOtherMachine } from '#work/attempt/worker/fitness.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
 import { lacksFileSandbox, whyUnfitForRemoteTask } from '#work/sandbox/unconfined-steps.ts';
+import { SharedQueue } from '../../../support/domain/shared-queue.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
-import { SharedQueue } from '../../../support/tasks/shared-queue.ts';
 import { WorktreeSwarm } from '../attempt/worktree-swarm.ts';
 
 type Sandbox = 'working' | 'broken' | 'disabled';

@@ -14,7 +14,7 @@ import {
   readStretches,
   type Stretch,
 } from '#consensus/storage/offline-log.ts';
-import { decodeEnvelope } from '#consensus/tasks/commands/codec.ts';
+import { decodeEnvelope } from '#domain/commands/codec.ts';
 import { findInstance } from '#swarm/data-dir/discovery.ts';
 import { openProject } from '#swarm/data-dir/state-folder.ts';
 import { EXIT } from '../../exit.ts';

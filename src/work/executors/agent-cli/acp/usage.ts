@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { addUsage, NO_USAGE, partialUsage, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, partialUsage, type Usage, withUnpriced } from '#domain/task/usage.ts';
 
 const count = z.int().nonnegative().catch(0);
 

@@ -1,4 +1,4 @@
-import { usdOf } from '#consensus/tasks/task/usage.ts';
+import { usdOf } from '#domain/task/usage.ts';
 import { Denials, hasShell } from '../../permissions/denials.ts';
 import { covers } from '../../permissions/restrictions.ts';
 import type { Execution, Wait } from '../../port.ts';

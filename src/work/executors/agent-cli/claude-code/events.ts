@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { addUsage, furthest, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, furthest, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { contentText, textEntries, type WorkEntry } from '../../history.ts';
 import { reportText } from '../../results/agent-result.ts';
 import { callLine } from '../../results/call-line.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { BoundedMap } from '#consensus/tasks/machine/state.ts';
+import { BoundedMap } from '#domain/machine/state.ts';
 import {
   addUsage,
   applyUsageUpdate,
@@ -15,7 +15,7 @@ import {
   type Usage,
   usageSince,
   withUnpriced,
-} from '#consensus/tasks/task/usage.ts';
+} from '#domain/task/usage.ts';
 import { costOf, type TurnUsage } from '../../calls/anthropic-models.ts';
 import type { ClientCall } from '../client.ts';
 import { GrowingFile } from '../growing-file.ts';

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import type { Environment } from '../client.ts';
 import type { GrowingFile } from '../growing-file.ts';
 import { findSessionFile } from './session-file.ts';

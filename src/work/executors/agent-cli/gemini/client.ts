@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { present } from '#base/values/present.ts';
-import { furthest, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { furthest, NO_USAGE, type Usage, withUnpriced } from '#domain/task/usage.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';

@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { ifSystemError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { rm } from '#base/shell/files.ts';
-import { addUsage, NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import type { ClientCall } from '../client.ts';
 import { GrowingFile } from '../growing-file.ts';
 

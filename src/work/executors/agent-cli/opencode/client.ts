@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { parseJson } from '#base/protocol/stored-format.ts';
-import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '#consensus/tasks/task/usage.ts';
+import { addUsage, microsOf, NO_USAGE, type Usage, withUnpriced } from '#domain/task/usage.ts';
 import { textEntries, type WorkEntry } from '../../history.ts';
 import { Denials } from '../../permissions/denials.ts';
 import { commandIn } from '../../permissions/exact-command.ts';

@@ -5,9 +5,9 @@ import { MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_PATTERNS, MAX_WORK_CHARS } from 
 import { ID_PATTERN } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
-import { PRIORITIES } from '#consensus/tasks/commands/command.ts';
-import { countsText, isSettled, type TaskDetail } from '#consensus/tasks/task/task.ts';
-import { costText } from '#consensus/tasks/task/usage.ts';
+import { PRIORITIES } from '#domain/commands/command.ts';
+import { countsText, isSettled, type TaskDetail } from '#domain/task/task.ts';
+import { costText } from '#domain/task/usage.ts';
 import type { SwarmGlance, SwarmTools } from '../../port.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
 import type { Execution, ExecutionResult, SavedTurn } from '#work/executors/port.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Period } from '#base/state/timeline.ts';
 import { delayText } from '#runs/inspect/timing/delays.ts';
-import { RUN } from '../../../../support/tasks/ended-task.ts';
+import { RUN } from '../../../../support/domain/ended-task.ts';
 
 test.each<{ why: string; periods: Period[]; text?: string }>([
   { why: 'work is no delay', periods: [{ activity: 'work', task: 'a', from: 10_000, to: 20_000 }] },

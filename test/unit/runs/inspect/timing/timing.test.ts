@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import type { Activity, Period } from '#base/state/timeline.ts';
-import type { TaskJson } from '#consensus/tasks/task/task.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { SpeedSettings } from '#runs/inspect/timing/advice.ts';
 import type { RecordedRun } from '#runs/inspect/timing/periods.ts';
 import { timingOf } from '#runs/inspect/timing/timing.ts';
 import { timingLines } from '#views/timing.ts';
-import { TASK } from '../../../../support/tasks/ended-task.ts';
+import { TASK } from '../../../../support/domain/ended-task.ts';
 
 /** Parses `NAME FROM-TO NOTE, …`, in seconds. */
 function intervalsIn(text: string) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { FAILED } from '#work/executors/results/failures.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { checkEarlierTests } from '#work/attempt/delivery/earlier-tests.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TaskDetail } from '#consensus/tasks/task/task.ts';
+import type { TaskDetail } from '#domain/task/task.ts';
 import { itemsOfChecklist } from '#integrations/import/checklist-items.ts';
 import { listedLines } from '#surfaces/cli/view/review.ts';
 import { madeUpToken } from '../../../../support/worktree/made-up-secrets.ts';

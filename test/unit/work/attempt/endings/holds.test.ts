@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { HOLD_KINDS } from '#consensus/tasks/task/evidence.ts';
+import { HOLD_KINDS } from '#domain/task/evidence.ts';
 import { acceptedKinds, holdReason, requestOnTests } from '#work/attempt/endings/holds.ts';
 
 const approvals = [

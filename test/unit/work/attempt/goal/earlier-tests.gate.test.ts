@@ -1,9 +1,9 @@
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import { goalStanding } from '#consensus/tasks/goal/standing.ts';
-import type { WorktreeSpec } from '#consensus/tasks/task/worktree.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
+import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { headerLines } from '#surfaces/cli/view/review.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { GH_SCRIPT } from '../../../../support/github.ts';

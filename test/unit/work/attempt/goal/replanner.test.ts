@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { specialistParagraphs } from '#prompts/passages.ts';
 import { MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
-import { CheckedLog, found } from '../../../../support/tasks/checked-log.ts';
-import { GoalLog } from '../../../../support/tasks/goal-log.ts';
+import { CheckedLog, found } from '../../../../support/domain/checked-log.ts';
+import { GoalLog } from '../../../../support/domain/goal-log.ts';
 
 function questionAfter(end, log = new GoalLog()) {
   log.work('done');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
 import { checkSchema, readCheck } from '#work/attempt/goal/tester-answer.ts';
 import { keptAnswer } from '#work/executors/results/agent-result.ts';
 

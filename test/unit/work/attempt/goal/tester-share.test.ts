@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { testerMessage } from '#prompts/tester.ts';
 import { testerShare } from '#work/attempt/goal/tester-share.ts';
-import { AreaLog } from '../../../../support/tasks/area-log.ts';
-import { REVIEW } from '../../../../support/tasks/evidence.ts';
+import { AreaLog } from '../../../../support/domain/area-log.ts';
+import { REVIEW } from '../../../../support/domain/evidence.ts';
 
 /** The shares of the latest testers, if task `a` has a concern and covers the criteria `covered`. */
 function sharesOf(log: AreaLog, covered: readonly string[] = []) {

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import type { TaskRecord } from '#consensus/tasks/task/task.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import type { TaskRecord } from '#domain/task/task.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
 import { CommandWatch } from '#work/executors/calls/command-watch.ts';
-import { REVIEW } from '../../../../support/tasks/evidence.ts';
-import { GoalLog } from '../../../../support/tasks/goal-log.ts';
+import { REVIEW } from '../../../../support/domain/evidence.ts';
+import { GoalLog } from '../../../../support/domain/goal-log.ts';
 
 /** What the tester, the planner and a pull request say about a run whose merged task has `changes`. */
 function textsWith(changes: Partial<TaskRecord>) {

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
-import { toJson } from '#consensus/tasks/task/task-json.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { reportParts } from '#views/report.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
 import { unbuiltVerdicts } from '#work/attempt/goal/unbuilt-parts.ts';
 import { CommandWatch } from '#work/executors/calls/command-watch.ts';
-import { AreaLog } from '../../../../support/tasks/area-log.ts';
-import { GoalLog } from '../../../../support/tasks/goal-log.ts';
+import { AreaLog } from '../../../../support/domain/area-log.ts';
+import { GoalLog } from '../../../../support/domain/goal-log.ts';
 
 const FEED = { kind: 'unbuilt', summary: 'The feed.', evidence: 'no feed.xml' };
 

@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WAITING_FOR_AGENT } from '#base/errors/reasons.ts';
 import { systemClock } from '#base/time/clock.ts';
-import { parseCommand } from '#consensus/tasks/commands/schema.ts';
+import { parseCommand } from '#domain/commands/schema.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_BATCH } from '#base/limits/tasks.ts';
-import type { RenewCommand } from '#consensus/tasks/commands/command.ts';
+import type { RenewCommand } from '#domain/commands/command.ts';
 import { type HeldLease, LeaseRenewer } from '#work/attempt/lease/lease-renewer.ts';
 import { ManualClock } from '../../../../support/swarm/manual-clock.ts';
 

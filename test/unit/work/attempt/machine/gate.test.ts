@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Hold, Review } from '#consensus/tasks/task/evidence.ts';
+import type { Hold, Review } from '#domain/task/evidence.ts';
 import { CLEAN, committed, type GivenFacts, play, rejected, type Script, TIP } from './play.ts';
 
 const holding = (...kinds: readonly Hold['kind'][]) => ({

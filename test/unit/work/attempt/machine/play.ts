@@ -1,6 +1,6 @@
 /** Plays the state machine of an attempt against scripted values of its steps. */
 
-import type { Rejection } from '#consensus/tasks/commands/queue-command.ts';
+import type { Rejection } from '#domain/commands/queue-command.ts';
 import { next } from '#work/attempt/machine/next.ts';
 import { resume } from '#work/attempt/machine/resume.ts';
 import type { AttemptEvent, AttemptFacts, AttemptStep } from '#work/attempt/machine/state.ts';

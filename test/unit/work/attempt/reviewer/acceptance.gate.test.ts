@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
+import type { ReviewSpec } from '#domain/task/evidence.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../worktree-swarm.ts';
 

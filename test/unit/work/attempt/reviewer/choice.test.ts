@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TaskSpec } from '#consensus/tasks/commands/command.ts';
-import type { ReviewSpec } from '#consensus/tasks/task/evidence.ts';
 import { loadAgentFile } from '#definitions/agents/load.ts';
 import { packagedFile } from '#definitions/agents/roles.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
+import type { ReviewSpec } from '#domain/task/evidence.ts';
 import { checkReviewers, chooseAgent, chooseReviewer } from '#work/attempt/reviewer/choice.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 

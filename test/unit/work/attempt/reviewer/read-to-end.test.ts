@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { Consultation } from '#work/attempt/reviewer/consultation.ts';
 import { readToEnd } from '#work/attempt/reviewer/read-to-end.ts';
 import { ResumableCall } from '#work/attempt/reviewer/resumable-call.ts';

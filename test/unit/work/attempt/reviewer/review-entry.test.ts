@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Finding, FindingState } from '#consensus/tasks/findings/finding.ts';
+import type { Finding, FindingState } from '#domain/findings/finding.ts';
 import { toReviewEntry } from '#work/attempt/reviewer/review-entry.ts';
 
 type Given = Parameters<typeof toReviewEntry>[0];

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { collectFindings } from '#consensus/tasks/findings/collect.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { collectFindings } from '#domain/findings/collect.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';

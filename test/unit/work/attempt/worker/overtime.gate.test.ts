@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { write } from '../../../../support/worktree/repository.ts';
 import { type Script, WorktreeSwarm } from '../worktree-swarm.ts';
 

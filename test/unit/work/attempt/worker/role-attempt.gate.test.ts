@@ -4,7 +4,7 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findMarked } from '#base/shell/processes.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { cleanWorktrees } from '#work/worktree/cleanup/clean-up.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { spareDemand } from '#work/attempt/worker/spare-demand.ts';
-import { MergeLog } from '../../../../support/tasks/merge-log.ts';
+import { MergeLog } from '../../../../support/domain/merge-log.ts';
 
 // The tasks a and b have started. `c<a`: c depends on a.
 test.each([

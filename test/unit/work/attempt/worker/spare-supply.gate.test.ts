@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { SpareSupply } from '#work/attempt/worker/spare-supply.ts';
 import { openWorktree } from '#work/worktree/open/worktree.ts';
+import { MergeLog } from '../../../../support/domain/merge-log.ts';
 import { ManualClock } from '../../../../support/swarm/manual-clock.ts';
-import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 import { startedRun } from '../../../../support/worktree/repository.ts';
 
 test.each(['its task is cancelled', 'the worker stops'])('a recycled checkout is deleted when %s', async (event) => {

@@ -5,8 +5,8 @@ import { whyNotConfined } from '#work/attempt/worker/strict-attempt.ts';
 import { Build } from '#work/merge-queue/build.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import { NO_SANDBOX } from '#work/sandbox/availability.ts';
+import { MergeLog } from '../../../../support/domain/merge-log.ts';
 import { agentOf } from '../../../../support/executors/execution.ts';
-import { MergeLog } from '../../../../support/tasks/merge-log.ts';
 import { TestRepository } from '../../../../support/worktree/repository.ts';
 import { WorktreeSwarm } from '../worktree-swarm.ts';
 

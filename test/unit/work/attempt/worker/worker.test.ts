@@ -4,12 +4,12 @@ import { type ErrorCode, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_LEASE_MS } from '#base/limits/tasks.ts';
 import type { Clock } from '#base/time/clock.ts';
 import { systemClock } from '#base/time/clock.ts';
-import { encodeEnvelope } from '#consensus/tasks/commands/codec.ts';
-import type { TaskCommand } from '#consensus/tasks/commands/command.ts';
-import { LATEST_LEVEL } from '#consensus/tasks/commands/level.ts';
+import { encodeEnvelope } from '#domain/commands/codec.ts';
+import type { TaskCommand } from '#domain/commands/command.ts';
+import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import type { AttemptOutcome } from '#work/attempt/outcome.ts';
 import { Worker } from '#work/attempt/worker/worker.ts';
-import { Log } from '../../../../support/tasks/log.ts';
+import { Log } from '../../../../support/domain/log.ts';
 
 /** A worker whose registrations get these answers in turn. */
 function workerWithAnswers(...answers: readonly (ErrorCode | 'welcome')[]) {

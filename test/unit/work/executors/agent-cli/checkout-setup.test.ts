@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { AgentClient, ClientCall } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { codexSetup } from '#work/executors/agent-cli/codex/user-setup.ts';

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { trustFolder } from '#base/state/user-folder.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { clientPolicy } from '#work/executors/agent-cli/confinement/client-policy.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import type { AgentClient, Transcript } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { slowCommandHook } from '#work/executors/agent-cli/claude-code/slow-commands.ts';
 import type { AgentClient, ClientCommand, Environment } from '#work/executors/agent-cli/client.ts';

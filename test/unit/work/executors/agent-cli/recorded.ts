@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Usage } from '#consensus/tasks/task/usage.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import type { AgentClient } from '#work/executors/agent-cli/client.ts';
 import { codex } from '#work/executors/agent-cli/codex/client.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';

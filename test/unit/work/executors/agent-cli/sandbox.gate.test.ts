@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, realpathSync, symlinkSync, utimesSync, writeFil
 import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { describe, expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { commandScript, sandboxOf } from '#work/executors/agent-cli/claude-code/sandbox.ts';
 import { readSandboxSettings } from '#work/executors/agent-cli/claude-code/sandbox-settings.ts';

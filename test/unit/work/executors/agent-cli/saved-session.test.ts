@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { encodeSession, sessionIn, terminalCommand } from '#work/executors/agent-cli/saved-session.ts';
 
 const ID = '0b8e1f0a-5b1c-4f0e-9a53-6d3f5a1c2e77';

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { createClaudeExecutor } from '#work/executors/anthropic-api/executor.ts';
 import { blocksOf } from '../../../../support/anthropic-api/request.ts';
 import { breaks, fails, says, silence, text, thought, use, wants } from '../../../../support/anthropic-api/script.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { budgetRemedy } from '#base/errors/reasons.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { costOf, hasPrice, modelOf, thinksAdaptively } from '#work/executors/calls/anthropic-models.ts';
 import type { Execution } from '#work/executors/port.ts';
 import { fails, says, stops, use, wants } from '../../../../support/anthropic-api/script.ts';

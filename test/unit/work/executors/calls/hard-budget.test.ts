@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { type HardBudget, withinHardBudget, withReserve } from '#work/executors/calls/hard-budget.ts';
 import type { Execution } from '#work/executors/port.ts';
-import { ReserveLog } from '../../../../support/tasks/reserve-log.ts';
+import { ReserveLog } from '../../../../support/domain/reserve-log.ts';
 
 test.each([
   { why: 'stops a coder', scope: (budget: HardBudget) => budget, isSuspended: true },

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { outlastingStalls } from '#work/executors/calls/stall.ts';
 import type { Activity, Execution, Executor } from '#work/executors/port.ts';
 import { executionOf, MemoryHistory } from '../../../../support/executors/execution.ts';

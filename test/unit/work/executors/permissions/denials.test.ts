@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#consensus/tasks/task/denial.ts';
+import { MAX_DENIALS, MAX_GRANTED_CHARS } from '#domain/task/denial.ts';
 import { whyNotInGemini } from '#work/executors/agent-cli/gemini/permissions.ts';
 import { whyNotInOpenCode } from '#work/executors/agent-cli/opencode/permissions.ts';
 import { Denials, grantedCommands } from '#work/executors/permissions/denials.ts';

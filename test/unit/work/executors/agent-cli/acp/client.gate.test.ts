@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { findMarked } from '#base/shell/processes.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import { acpClient } from '#work/executors/agent-cli/acp/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { endOfError, endOfTurn, isFinal } from '#work/executors/agent-cli/acp/ending.ts';
 import { tokensSchema, usageOf } from '#work/executors/agent-cli/acp/usage.ts';
 import { endIn } from '#work/executors/agent-cli/outcome.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ProgramResult } from '#base/shell/program.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import { readEvent, Transcript } from '#work/executors/agent-cli/claude-code/events.ts';
 import type { ClientCall } from '#work/executors/agent-cli/client.ts';

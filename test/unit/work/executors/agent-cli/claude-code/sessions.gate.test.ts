@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { AgentRounds } from '#work/attempt/worker/agent-rounds.ts';
 import type { Execution } from '#work/executors/port.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NO_USAGE, type Usage } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { ClaudeMeter } from '#work/executors/agent-cli/claude-code/usage.ts';
 
 function used(inputTokens: number, costMicros: number): Usage {

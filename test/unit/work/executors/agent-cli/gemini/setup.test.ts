@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import { gemini } from '#work/executors/agent-cli/gemini/client.ts';
 import { geminiSetup } from '#work/executors/agent-cli/gemini/user-setup.ts';
 import { type Files, writeFiles } from '../../../../../support/executors/agent-cli/files.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_TASKS_PER_SUBMISSION } from '#base/limits/tasks.ts';
-import { NO_USAGE } from '#consensus/tasks/task/usage.ts';
+import { NO_USAGE } from '#domain/task/usage.ts';
 import type { SwarmTools, TaskDraft } from '#work/executors/port.ts';
 import { openBench } from '../../../../../support/executors/anthropic-api/tools-of.ts';
 import { emptySwarm } from '../../../../../support/executors/execution.ts';

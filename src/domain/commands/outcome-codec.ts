@@ -1,0 +1,27 @@
+/** The stored shapes of what a run has delivered, and of what its host has read about that. */
+
+import type { Digest, DigestRow } from '../goal/digest.ts';
+import type { IssueChange, IssueReading } from '../item/issue-reading.ts';
+import type { ItemPull } from '../item/pulls.ts';
+import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
+import type { Rewrite } from './queue-command.ts';
+import { isTrue, list, natural, positive, record, text } from './shape.ts';
+
+const part = record<Omit<LandedPart, 'machine'>>({ into: text, commit: text });
+export const runResult = record<RunResult>(
+  {},
+  { into: text, pullRequest: text, error: text, setup: text, machine: text, part },
+);
+
+const merged = record<NonNullable<TargetReading['merged']>>({ commit: text, upTo: positive });
+export const digest = record<Digest>({ verdict: natural, rows: list(record<DigestRow>({ text, covers: list(text) })) });
+export const targetReading = record<TargetReading>({ goneItems: list(text) }, { merged });
+
+const issueChange = record<IssueChange>({ item: text, text }, { isNotPlanned: isTrue });
+export const issueReading = record<IssueReading>({ changes: list(issueChange) }, { defaultBranch: text, error: text });
+
+export const rewrite = { from: text, to: text };
+export const itemPull = record<ItemPull>(
+  { branch: text, items: list(text), commits: list(record<Rewrite>(rewrite)) },
+  { url: text, reason: text, isWithdrawn: isTrue },
+);

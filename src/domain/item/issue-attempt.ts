@@ -1,0 +1,155 @@
+/** What one run has done with a GitHub issue. What has become of it since, only GitHub and git know. */
+
+import { parseIssueSource } from '#base/values/issue-source.ts';
+import { findPendingRevert, hasEnded, type PendingRevert, pullRequestOf, type RunJson } from '../run/run.ts';
+import type { TaskJson } from '../task/task.ts';
+import { bareId } from '../task/task-id.ts';
+import { listKeptCommits } from './delivery.ts';
+import { listMergedCommits } from './division.ts';
+import { isFixedItem, whyNotFixed } from './fixed.ts';
+import type { IssueMark } from './issue-mark.ts';
+import type { ItemJson } from './item.ts';
+import { needsNoWork } from './item.ts';
+import { findProposedCommit } from './pulls.ts';
+
+/** How an attempt has ended. `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
+export type IssueOutcome = 'asked' | 'fixed' | 'given-up' | 'needless' | 'reverted' | 'unfinished';
+
+export interface IssueAttempt {
+  /** The issue, as `OWNER/NAME#NUMBER`, or the name that `listAttempts` was given for a ticket. */
+  readonly source: string;
+  readonly outcome: IssueOutcome;
+  /** The run that has made it. Absent if only a planner has seen the issue, or only a pull request tells of the run. */
+  readonly run?: Pick<RunJson, 'id' | 'state'>;
+  /** Whether the run may still work on it. */
+  readonly isHeld?: boolean;
+  /** Whether the run waits, and will take the work out if its pull request is closed. */
+  readonly takesOutRejected?: boolean;
+  /** Whether a cancel or the budget has ended the work, so that the issue has not had its turn. */
+  readonly isCutShort?: boolean;
+  /** When it started: wall clock in ms. The attempts of one run have the same start. */
+  readonly startedAt: number;
+  readonly endedAt: number;
+  /** What its planner has read of the issue. Absent unless `plan` has read it in this clone. */
+  readonly seen?: IssueMark | undefined;
+  /** The question, the reason or the tester's evidence. */
+  readonly account: string;
+  /** The id of the item that it repeats or waits for. */
+  readonly of?: string | undefined;
+  /** Its change, oldest first, also if that was taken out. */
+  readonly commits: readonly string[];
+  /** The local branch that has received its work. */
+  readonly landedOn?: string | undefined;
+  /** Whether its work was merged in the pull request of an earlier part of the run. */
+  readonly isMerged?: boolean;
+  /** The URL of its own pull request, or else of the run's latest. */
+  readonly pullRequest?: string | undefined;
+  /** The tip of its target, if git shows that this no longer has the change. */
+  readonly goneFrom?: string | undefined;
+  /** Present if its change has a revert that has not reached it. */
+  readonly pendingRevert?: PendingRevert | undefined;
+}
+
+/**
+ * The attempts of a run, as items or as imported tasks. `tasks` have their reverts marked. `tickets` has the sources of the items or
+ * tasks that stand for the tickets of a file, by their bare ids.
+ */
+export function listAttempts(
+  run: RunJson,
+  tasks: readonly TaskJson[],
+  tickets: ReadonlyMap<string, string> = new Map(),
+): readonly IssueAttempt[] {
+  const { createdAt, endedAt, goal, id, landedPart, result, state } = run;
+  // A follow-up has the attempt at an item that it works on.
+  const items = goal?.items?.filter((item) => item.run === undefined || item.tasks.length === 0) ?? [];
+  const work = [
+    ...items.map((item) => ({
+      ...describeItem(item, run, tasks),
+      source: parseIssueSource(item.source) ? item.source : tickets.get(item.id),
+    })),
+    ...tasks.flatMap((task) => {
+      const ticket = goal?.items === undefined ? tickets.get(bareId(task.id)) : undefined;
+      const source = parseIssueSource(task.source) ? task.source : ticket;
+      return source == null ? [] : { ...describeTask(task, run), source };
+    }),
+  ];
+  return work.flatMap(({ isHeld, isInPart, pullRequest, source, ...attempt }) => {
+    if (source === undefined) return [];
+    const landedOn = result?.into ?? (isInPart ? landedPart?.into : undefined);
+    return {
+      ...attempt,
+      ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
+      ...{ isHeld: isHeld && !hasEnded(state) && !isInPart, landedOn },
+      isMerged: isInPart && landedOn === undefined,
+      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...attempt, isInPart }) : pullRequest,
+      takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
+    };
+  });
+}
+
+/** The pull request of a whole run. After a failed update, it may lack the work on a fixed issue. */
+function findSharedPull(run: RunJson, { isInPart, outcome }: Pick<Work, 'isInPart' | 'outcome'>): string | undefined {
+  return outcome === 'fixed' && !isInPart ? (run.result?.pullRequest ?? undefined) : pullRequestOf(run);
+}
+
+type Work = Pick<
+  IssueAttempt,
+  'account' | 'commits' | 'isCutShort' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
+> & {
+  readonly isHeld: boolean;
+  /** Whether it has landed before the rest of its run. */
+  readonly isInPart: boolean;
+};
+
+function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
+  const { commits = [], delivery, evidence, needs = [], of, pullRequest, reason, state } = item;
+  const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
+  const outcome = findOutcome(item, run, tasks);
+  const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
+  const isHeld =
+    state === 'unmet'
+      ? delivery !== 'skipped' && tasks.some(isKept)
+      : state !== 'reverted' && !(needsNoWork(state) && isConfirmed);
+  const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
+  // Without a commit of its own, the item is gone when those that do its work are.
+  const kept = item.commits === undefined ? needs.filter((one) => one.item) : listKeptCommits(item, all);
+  const hasEvidence = outcome === 'given-up' || outcome === 'needless';
+  return {
+    ...{ outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
+    pendingRevert: findPendingRevert(run, item),
+    isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
+    account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
+    commits: (outcome === 'fixed' ? kept : commits).map(({ commit }) => findProposedCommit(run.pulls, commit)),
+  };
+}
+
+function findOutcome(item: ItemJson, { goal }: RunJson, tasks: readonly TaskJson[]): IssueOutcome {
+  const { evidence, state, takenOutBy } = item;
+  if (state === 'reverted') return state;
+  if (needsNoWork(state)) return state === 'open' ? 'asked' : 'needless';
+  if (state !== 'unmet') return goal !== undefined && isFixedItem(item, goal) ? 'fixed' : 'unfinished';
+  const isDropped = tasks.some((task) => task.state === 'cancelled' || task.state === 'blocked');
+  return isDropped && (evidence ?? takenOutBy) === undefined ? 'unfinished' : 'given-up';
+}
+
+/** Whether a run had no budget left to plan the repair of the item with these `tasks`, or to do it. */
+function lackedBudget({ budget }: RunJson, { all, tasks }: Record<'all' | 'tasks', readonly TaskJson[]>): boolean {
+  const wasPlanned = all.some(({ role, state }) => role === 'planner' && state === 'completed');
+  const isSpent = (budget.exhausted ?? budget.reserve) !== undefined;
+  return isSpent && (!wasPlanned || tasks.some(({ state }) => state !== 'completed'));
+}
+
+function describeTask(task: TaskJson, run: RunJson): Work {
+  const { isLanded, merged, revertedBy, state } = task;
+  const isFixed = state === 'completed' && whyNotFixed(task) === undefined;
+  return {
+    ...{ account: '', isHeld: isKept(task), isInPart: isLanded === true },
+    outcome: revertedBy !== undefined ? 'reverted' : isFixed ? 'fixed' : 'unfinished',
+    pendingRevert: findPendingRevert(run, { id: '', tasks: [bareId(task.id)] }),
+    commits: merged ? listMergedCommits(task) : [],
+  };
+}
+
+function isKept({ revertedBy, state }: TaskJson): boolean {
+  return state !== 'cancelled' && revertedBy === undefined;
+}
