@@ -5,7 +5,7 @@ import { asData, asPath, shortened } from '#base/values/text.ts';
 import { type Finding, isOpenFinding, isTriedAgain } from '#domain/findings/finding.ts';
 import type { Criterion, GoalCheck } from '#domain/goal/goal.ts';
 import { verdictWord } from '#domain/goal/goal.ts';
-import { unbuiltParts } from '#domain/goal/verdict.ts';
+import { unbuiltCriteria } from '#domain/goal/verdict.ts';
 import { readFollowUp } from '#domain/item/collect.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { listRelatedItems } from '#domain/item/related.ts';
@@ -237,7 +237,7 @@ function earlierCheckParagraphs({ carried = [], earlier }: TesterBrief): readonl
     ...block(
       'The earlier check found these parts unbuilt. Try each, and report it as unbuilt again, with the same summary, unless it works now, the goal no longer has it, or the user has dropped it.',
       'unbuilt parts',
-      earlier.flatMap(unbuiltParts).map(({ evidence, text }) => defectText({ evidence, summary: text })),
+      earlier.flatMap(unbuiltCriteria).map(({ evidence, text }) => defectText({ evidence, summary: text })),
     ),
   ];
 }

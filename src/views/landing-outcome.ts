@@ -47,8 +47,8 @@ export type Tally = Readonly<Record<'merged' | 'reverted' | 'total', number>>;
 
 /** What a landing has done with the merged work. */
 export type Delivery = Readonly<
-  /** `setup` is the script that the user should run, because dependency files have changed. `part`: the commit that has landed, if tasks are left. */
-  | { kind: 'landed'; into: string; setup?: string; part?: string }
+  /** `setup` is the script that the user should run, because dependency files have changed. `earlyHead`: the commit that has landed, if tasks are left. */
+  | { kind: 'landed'; into: string; setup?: string; earlyHead?: string }
   | AlreadyLanded
   /** `merged`: the user has merged the pull request of a part, and the result has no further work. */
   | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' | 'merged'; items?: ItemProposals }

@@ -50,7 +50,7 @@ export function landCommand(runId: string, { into, pr }: LandFlags = {}): string
 export function landingLines(outcome: LandingOutcome): string[] {
   const { by, follow, kind, notices } = outcome;
   const toFollow = by === 'user' && kind === 'proposed' && follow !== undefined ? [`to follow it: ${follow}`] : [];
-  const before = [...reconciledLines(outcome), ...notices, ...earlierPartLines(outcome)];
+  const before = [...reconciledLines(outcome), ...notices, ...earlyLandingLines(outcome)];
   return [...before, ...outcomeLines(outcome), ...lateSetupLines(outcome), ...toFollow];
 }
 
@@ -89,7 +89,7 @@ function verdictDoubt(goal: RunJson['goal']): string {
 }
 
 /** Names the part that has landed earlier, for an outcome that would otherwise read as if nothing had. */
-function earlierPartLines({ kind, landedPart }: LandingOutcome): readonly string[] {
+function earlyLandingLines({ kind, landedPart }: LandingOutcome): readonly string[] {
   if (landedPart === undefined || !['blocked', 'mismatched', 'stopped'].includes(kind)) return [];
   return [`an earlier part of the run has landed on ${landedPart.into}`];
 }
@@ -109,7 +109,10 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
   const { result } = outcome;
   switch (outcome.kind) {
     case 'landed':
-      return [`${mergedText(outcome.tally, outcome.into)}${outcome.part ? REST_FOLLOWS : ''}`, ...setupLines(outcome)];
+      return [
+        `${mergedText(outcome.tally, outcome.into)}${outcome.earlyHead ? REST_FOLLOWS : ''}`,
+        ...setupLines(outcome),
+      ];
     case 'proposed':
       return outcome.items ? itemProposalLines(outcome) : [mergedText(outcome.tally, result), proposedText(outcome)];
     case 'blocked':

@@ -37,7 +37,7 @@ export function isDelivered({ result }: Pick<RunJson, 'result'>): boolean {
 }
 
 /** What has landed of a run whose rest has not, as in `2 items landed on main`. Undefined for any other run. */
-export function landedPartText({ goal, landedPart, result }: RunJson): string | undefined {
+export function earlyLandingText({ goal, landedPart, result }: RunJson): string | undefined {
   if (landedPart === undefined || result?.into != null) return undefined;
   const landed = goal?.items?.filter(
     ({ delivery, run, state }) => delivery === 'landed' && state === 'done' && run === undefined,

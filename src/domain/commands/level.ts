@@ -2,7 +2,7 @@ import { areasOf } from '../goal/areas.ts';
 import { damageVerdicts } from '../goal/damage.ts';
 import { type AgentChoice, hasItems } from '../goal/goal.ts';
 import { hasLargeSpecification } from '../goal/specification.ts';
-import { unbuiltParts } from '../goal/verdict.ts';
+import { unbuiltCriteria } from '../goal/verdict.ts';
 import type { AgentResult } from '../task/evidence.ts';
 import type { WorktreeSpec } from '../task/worktree.ts';
 import type { Envelope, TaskCommand, TaskSpec } from './command.ts';
@@ -250,7 +250,7 @@ function usesLevel10(command: TaskCommand): boolean {
   if (command.kind === 'start-run' && command.plan.goal?.specification !== undefined) return true;
   const { check }: Partial<AgentResult> =
     (command.kind === 'complete' || command.kind === 'fail' ? command.result : undefined) ?? {};
-  return check?.severities !== undefined || unbuiltParts(check).length > 0;
+  return check?.severities !== undefined || unbuiltCriteria(check).length > 0;
 }
 
 function namesArea(command: TaskCommand): boolean {

@@ -3,11 +3,11 @@
 import type { Digest, DigestRow } from '../goal/digest.ts';
 import type { IssueChange, IssueReading } from '../item/issue-reading.ts';
 import type { ItemPull } from '../item/pulls.ts';
-import type { LandedPart, RunResult, TargetReading } from '../run/run-result.ts';
+import type { EarlyLanding, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Rewrite } from './queue-command.ts';
 import { isTrue, list, natural, positive, record, text } from './shape.ts';
 
-const part = record<Omit<LandedPart, 'machine'>>({ into: text, commit: text });
+const part = record<Omit<EarlyLanding, 'machine'>>({ into: text, commit: text });
 export const runResult = record<RunResult>(
   {},
   { into: text, pullRequest: text, error: text, setup: text, machine: text, part },

@@ -82,7 +82,7 @@ export interface CriterionVerdict extends Criterion {
   readonly status: (typeof CRITERION_STATUSES)[number];
   /** What the tester ran and saw. */
   readonly evidence: string;
-  /** Present for a part of the goal that has no criterion and was not built. The tester wrote its `text`. From level 10. */
+  /** Present for a requirement of the goal that has no criterion and was not built. The tester wrote its `text`. From level 10. */
   readonly isUnbuilt?: true;
   /** Present for an item that is `met` without being done, and for an open one, which is `unmet`. From log level 12. */
   readonly outcome?: ItemOutcome;
@@ -159,7 +159,7 @@ export interface GoalJson {
    * - `off`: there are no criteria, or the tester is turned off.
    */
   readonly status: 'met' | 'unmet' | 'unchecked' | 'accepted' | 'off';
-  /** The criteria with the verdicts of `check`, then its unbuilt parts and any damage outside items. The evidence of an `unchecked` criterion is empty. */
+  /** The criteria with the verdicts of `check`, then its unbuilt criteria and any damage outside items. The evidence of an `unchecked` criterion is empty. */
   readonly criteria: readonly (Omit<CriterionVerdict, 'status'> & {
     readonly status: CriterionVerdict['status'] | 'unchecked';
     /** Present if the check leaves it out, because its work has landed or is skipped. Any verdict is an earlier one. */
@@ -242,9 +242,9 @@ export interface GoalMarks {
   readonly givenUp?: { readonly index: number; readonly items: readonly string[] };
   /** What a tester has reported before its round, with the fence of that attempt. It is no verdict of the run. */
   readonly earlyCheck?: GoalCheck & { readonly fence: number };
-  /** It was completed when a part of its run landed, and so belongs to that part. */
+  /** It was completed at an early landing of its run, and so belongs to that. */
   readonly isLanded?: true;
-  /** Present if that part has landed as a pull request: the commit of its base in which the host has found it. */
+  /** Present if that landing was a pull request: the commit of its base in which the host has found it. */
   readonly mergedIn?: string;
   /** The items whose work in this task is gone from the branch that has received it. */
   readonly goneItems?: readonly string[];

@@ -40,7 +40,7 @@ import { checkRounds, isCheck, roundOf } from './round.ts';
 import { isAtRest, narrowGoal } from './scope.ts';
 import { countNotMet, roundsIn, verdictsIn } from './status.ts';
 import { unresolvedTasks, withRequiredReview, withUnresolvedReview } from './unresolved-review.ts';
-import { reportOf, unbuiltParts, verdictOf } from './verdict.ts';
+import { reportOf, unbuiltCriteria, verdictOf } from './verdict.ts';
 
 const MAX_LISTED_IDS = 5;
 
@@ -63,7 +63,7 @@ export function referIfDue(change: Change, record: TaskRecord, failure?: Command
 }
 
 /**
- * Ends a repair of defects whose check has found an unbuilt part, or damage that the repair has not caused. The result before
+ * Ends a repair of defects whose check has found an unbuilt criterion, or damage that the repair has not caused. The result before
  * the repair has that fault too, so the run must not return to it and call the goal met.
  */
 function discardIncompleteFallback(change: Change, record: TaskRecord): void {
@@ -76,7 +76,7 @@ function discardIncompleteFallback(change: Change, record: TaskRecord): void {
   const found = findDamage(reports.flatMap(damageVerdicts), tasks);
   const hasOlderDamage = found.some(({ id }) => !caused.some((one) => one.id === id));
   const { fallback: _incomplete, ...ended } = merging;
-  if (hasOlderDamage || reports.flatMap(unbuiltParts).length > 0) putQueue(change, ended);
+  if (hasOlderDamage || reports.flatMap(unbuiltCriteria).length > 0) putQueue(change, ended);
 }
 
 /** A finding in the `damage` of a verdict, with the id of that verdict's criterion. */
@@ -149,7 +149,7 @@ function referCheckIfDue(
   // A resume gives no new rounds to a verdict that waits for the user, who may be about to approve it.
   const isWaiting = applies('waitingVerdictKeepsRounds', change.state) && startedAt < (record.closedIndex ?? 0);
   const tasks = all.filter(
-    (task) => round.includes(task) || (isWaiting ? !task.isLanded : isOfLatestPart(task, record)),
+    (task) => round.includes(task) || (isWaiting ? !task.isLanded : isSinceLastClose(task, record)),
   );
   const run = { goal, level, tasks };
   // A repair of defects that breaks a criterion is abandoned, unless it is corrected.
@@ -158,8 +158,8 @@ function referCheckIfDue(
   } else if (isCorrectionDue(check, run) || hasRoundLeft(check, goal, tasks)) refer(change, check, referral);
 }
 
-/** Whether a task counts for the limits on the planner's rounds. Each part of a backlog has its own. */
-export function isOfLatestPart({ submittedIndex }: TaskRecord, { closedIndex = 0 }: RunRecord): boolean {
+/** Whether a task counts for the limits on the planner's rounds. They begin again after each early landing of a backlog. */
+export function isSinceLastClose({ submittedIndex }: TaskRecord, { closedIndex = 0 }: RunRecord): boolean {
   return submittedIndex > closedIndex;
 }
 

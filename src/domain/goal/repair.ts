@@ -26,7 +26,7 @@ import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { toJson } from '../task/task-json.ts';
 import { isCorrectionOfDefectsDue } from './correction.ts';
-import { dismiss, isOfLatestPart, refer } from './referral.ts';
+import { dismiss, isSinceLastClose, refer } from './referral.ts';
 import { findOutweighingCure, measureRepair, type RepairEffect } from './repair-effect.ts';
 import { hasArea, isCheck, latestCheck, roundOf } from './round.ts';
 import { isAtRest } from './scope.ts';
@@ -37,14 +37,14 @@ type Repairing = QueueRecord & Required<Pick<QueueRecord, 'fallback'>>;
 
 const NO_EFFECT: RepairEffect = { cured: [], damage: [] };
 
-/** Sends the defects that the round of `check` has found to the planner, once in a run, or in each part of a backlog. The round has just passed. */
+/** Sends the defects that the round of `check` has found to the planner, once in a run, and again after each early landing. The round has just passed. */
 export function startRepairIfDue(change: Change, check: TaskRecord): void {
   const { state } = change;
   const [run, queue] = [state.runs.get(check.runId ?? ''), state.queues.get(check.runId ?? '')];
   if (run?.plan.goal?.planner === undefined || runExhaustion(state, run) !== undefined) return;
   const tasks = tasksOfRun(state, run.id);
   const { commit, defects = [] } = verdictOf(roundOf(check, tasks), run.plan.goal) ?? {};
-  const isFirst = !tasks.some((task) => task.replannedFor === 'defects' && isOfLatestPart(task, run));
+  const isFirst = !tasks.some((task) => task.replannedFor === 'defects' && isSinceLastClose(task, run));
   if (defects.length === 0) return;
   if (!isFirst && !isCorrectionOfDefectsDue(check, { goal: run.plan.goal, level: state.level, tasks })) return;
   // Other work changes the result, and the check is repeated after it.

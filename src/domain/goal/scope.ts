@@ -28,7 +28,7 @@ export function isAtRest({ budget, goal }: RestFacts, tasks: readonly TaskJson[]
   return isFinal(needed) && (budget.exhausted !== null || !canProgress(tasks));
 }
 
-/** Whether a task has merged work that has not landed as a part of its run. */
+/** Whether a task has merged work that no early landing has delivered. */
 export function hasWorkToLand(tasks: readonly Pick<TaskJson, 'isLanded' | 'merged' | 'parts'>[]): boolean {
   return tasks.some((task) => isInHistory(task) && !task.isLanded);
 }

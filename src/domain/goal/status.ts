@@ -26,15 +26,15 @@ import {
 import { type CheckRound, isCheck, latestCheck, representativeOf } from './round.ts';
 import { hasWorkToLand, listExemptCriteria } from './scope.ts';
 import { isExcerpt } from './specification.ts';
-import { latestReportedRound, reportOf, unbuiltParts, verdictOf } from './verdict.ts';
+import { latestReportedRound, reportOf, unbuiltCriteria, verdictOf } from './verdict.ts';
 
-/** Each criterion with its verdict in `check`, then the unbuilt parts and `NO_DAMAGE`. A criterion that was edited since has none. */
+/** Each criterion with its verdict in `check`, then the unbuilt criteria and `NO_DAMAGE`. A criterion that was edited since has none. */
 export function verdictsIn(goal: RunGoal, check: GoalCheck | undefined): GoalJson['criteria'] {
   const planned: GoalJson['criteria'] = goal.criteria.map(({ id, text }) => {
     const [verdict, other] = check?.criteria.filter((one) => one.id === id && one.text === text) ?? [];
     return verdict === undefined || other !== undefined ? { id, text, status: 'unchecked', evidence: '' } : verdict;
   });
-  return [...planned, ...unbuiltParts(check), ...damageVerdicts(check).filter(({ id }) => id === NO_DAMAGE.id)];
+  return [...planned, ...unbuiltCriteria(check), ...damageVerdicts(check).filter(({ id }) => id === NO_DAMAGE.id)];
 }
 
 /** The number of criteria that `check` shows to be neither met nor open items. */

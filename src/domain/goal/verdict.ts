@@ -12,12 +12,12 @@ export function reportOf({ last }: TaskRecord): GoalCheck | undefined {
   return last?.result?.check;
 }
 
-/** The verdicts on the parts of the goal that were not built. */
-export function unbuiltParts(check: GoalCheck | undefined): readonly CriterionVerdict[] {
+/** The criteria that a tester has added, with their verdicts, for what the goal asks and no task has built. */
+export function unbuiltCriteria(check: GoalCheck | undefined): readonly CriterionVerdict[] {
   return check?.criteria.filter(({ isUnbuilt }) => isUnbuilt) ?? [];
 }
 
-/** The id of the unbuilt part with the index `at`. It has a space, which that of a plan's criterion cannot have. */
+/** The id of the unbuilt criterion with the index `at`. It has a space, which that of a plan's criterion cannot have. */
 export function unbuiltId(at: number): string {
   return `unbuilt ${at + 1}`;
 }
@@ -33,13 +33,13 @@ export function verdictOf(round: CheckRound, goal: RunGoal): GoalCheck | undefin
   const [first] = reports;
   if (first === undefined || round.length === 1) return first;
   if (!round.every(hasEnded) || commitsOf(round).size > 1) return undefined;
-  const unbuilt = new Map(reports.flatMap(unbuiltParts).map((part) => [part.text, part]));
+  const unbuilt = new Map(reports.flatMap(unbuiltCriteria).map((verdict) => [verdict.text, verdict]));
   // Damage counts whichever tester has found it.
   const damaged = new Map(reports.flatMap(damageVerdicts).map((verdict) => [verdict.id, verdict]));
   const criteria = [
     ...round.flatMap((tester) => verdictsBy(tester, shareOf(tester, round, goal))).filter(({ id }) => !damaged.has(id)),
     ...damaged.values(),
-    ...[...unbuilt.values()].map((part, at) => ({ ...part, id: unbuiltId(at) })),
+    ...[...unbuilt.values()].map((verdict, at) => ({ ...verdict, id: unbuiltId(at) })),
   ];
   const defects = mergeDefects(reports.flatMap((report) => report.defects ?? []));
   return { commit: first.commit, tree: first.tree, criteria, ...(defects.length > 0 && { defects }) };

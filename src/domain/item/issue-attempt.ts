@@ -73,23 +73,26 @@ export function listAttempts(
       return source == null ? [] : { ...describeTask(task, run), source };
     }),
   ];
-  return work.flatMap(({ isHeld, isInPart, pullRequest, source, ...attempt }) => {
+  return work.flatMap(({ isHeld, hasLandedEarly, pullRequest, source, ...attempt }) => {
     if (source === undefined) return [];
-    const landedOn = result?.into ?? (isInPart ? landedPart?.into : undefined);
+    const landedOn = result?.into ?? (hasLandedEarly ? landedPart?.into : undefined);
     return {
       ...attempt,
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
-      ...{ isHeld: isHeld && !hasEnded(state) && !isInPart, landedOn },
-      isMerged: isInPart && landedOn === undefined,
-      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...attempt, isInPart }) : pullRequest,
+      ...{ isHeld: isHeld && !hasEnded(state) && !hasLandedEarly, landedOn },
+      isMerged: hasLandedEarly && landedOn === undefined,
+      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...attempt, hasLandedEarly }) : pullRequest,
       takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
     };
   });
 }
 
 /** The pull request of a whole run. After a failed update, it may lack the work on a fixed issue. */
-function findSharedPull(run: RunJson, { isInPart, outcome }: Pick<Work, 'isInPart' | 'outcome'>): string | undefined {
-  return outcome === 'fixed' && !isInPart ? (run.result?.pullRequest ?? undefined) : pullRequestOf(run);
+function findSharedPull(
+  run: RunJson,
+  { hasLandedEarly, outcome }: Pick<Work, 'hasLandedEarly' | 'outcome'>,
+): string | undefined {
+  return outcome === 'fixed' && !hasLandedEarly ? (run.result?.pullRequest ?? undefined) : pullRequestOf(run);
 }
 
 type Work = Pick<
@@ -98,7 +101,7 @@ type Work = Pick<
 > & {
   readonly isHeld: boolean;
   /** Whether it has landed before the rest of its run. */
-  readonly isInPart: boolean;
+  readonly hasLandedEarly: boolean;
 };
 
 function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
@@ -115,7 +118,7 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   const kept = item.commits === undefined ? needs.filter((one) => one.item) : listKeptCommits(item, all);
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
-    ...{ outcome, of, pullRequest, isHeld, isInPart: delivery === 'landed' },
+    ...{ outcome, of, pullRequest, isHeld, hasLandedEarly: delivery === 'landed' },
     pendingRevert: findPendingRevert(run, item),
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
@@ -143,7 +146,7 @@ function describeTask(task: TaskJson, run: RunJson): Work {
   const { isLanded, merged, revertedBy, state } = task;
   const isFixed = state === 'completed' && whyNotFixed(task) === undefined;
   return {
-    ...{ account: '', isHeld: isKept(task), isInPart: isLanded === true },
+    ...{ account: '', isHeld: isKept(task), hasLandedEarly: isLanded === true },
     outcome: revertedBy !== undefined ? 'reverted' : isFixed ? 'fixed' : 'unfinished',
     pendingRevert: findPendingRevert(run, { id: '', tasks: [bareId(task.id)] }),
     commits: merged ? listMergedCommits(task) : [],

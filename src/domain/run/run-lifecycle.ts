@@ -24,7 +24,7 @@ import { hardBudgetError, NO_USAGE } from '../task/usage.ts';
 import { canProgressAt, hasActiveTask, isFinal } from './completion.ts';
 import { budgetStageOf, goalOfRun, hasEnded, restFactsOf, runWithKey, tasksOfRun } from './run.ts';
 import type { RunPhase, RunRecord } from './run-record.ts';
-import type { LandedPart } from './run-result.ts';
+import type { EarlyLanding } from './run-result.ts';
 
 /** Creates a run, or resumes the one with this key under a new fence. Accounts on hold are tried again. */
 export function startRun(change: Change, command: CommandOf<'start-run'>): TaskResult<'start-run'> {
@@ -204,8 +204,8 @@ export function landRun(change: Change, { hostFence, result, runId }: CommandOf<
   return accept({ runId });
 }
 
-/** Marks the tasks of a part that has landed. If the result has changed since, they are judged again with the rest. */
-function markLanded(change: Change, runId: string, { commit }: LandedPart): void {
+/** Marks the tasks of an early landing. If the result has changed since, they are judged again with the rest. */
+function markLanded(change: Change, runId: string, { commit }: EarlyLanding): void {
   if (change.state.queues.get(runId)?.head !== commit) return;
   for (const record of tasksOfRun(change.state, runId)) {
     if (record.phase.state !== 'completed' || record.isLanded) continue;

@@ -5,7 +5,7 @@ import type { IssueReading } from '../item/issue-reading.ts';
 import type { ItemPull } from '../item/pulls.ts';
 import type { Usage } from '../task/usage.ts';
 import type { FollowRecord } from './follow.ts';
-import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
+import type { EarlyLanding, PushedResult, RunResult } from './run-result.ts';
 
 /**
  * - `running`: a host runs its workers. Tasks are granted only in this phase.
@@ -62,8 +62,8 @@ export interface RunRecord {
   /** The latest reading of the issues of its goal. */
   readonly issues?: IssueReading;
   readonly result?: RunResult;
-  /** The latest part of its backlog that has landed. Unlike `result`, it outlasts a landing that fails. */
-  readonly landedPart?: LandedPart;
+  /** Its latest early landing. Unlike `result`, it outlasts a landing that fails. */
+  readonly landedPart?: EarlyLanding;
   /** What it has last pushed to its pull request. This also outlasts a landing that fails. From level 14. */
   readonly proposal?: PushedResult;
   /** With `prPerItem`, the pull requests of its items. From level 14. */

@@ -1,6 +1,6 @@
-/** The finished part of a backlog, which has landed while other tasks were left. */
-export interface LandedPart {
-  /** The branch that has it. */
+/** A landing of the finished items of a backlog, while other tasks were left. */
+export interface EarlyLanding {
+  /** The branch that has received them. */
   readonly into: string;
   /** The head of the result when it landed. */
   readonly commit: string;
@@ -8,12 +8,12 @@ export interface LandedPart {
   readonly machine?: string;
 }
 
-/** The outcome of an attempt to land a run. */
+/** The outcome of a run's landing. */
 export interface RunResult {
   /** The branch that now contains the result. */
   readonly into?: string;
-  /** Present instead of `into` if tasks are left. Since level 13. */
-  readonly part?: Omit<LandedPart, 'machine'>;
+  /** An early landing, which is present instead of `into` if tasks are left. Since level 13. */
+  readonly part?: Omit<EarlyLanding, 'machine'>;
   /** The machine whose clone has that branch. Only of a shared run; since level 7. */
   readonly machine?: string;
   /** The URL of the pull request. */

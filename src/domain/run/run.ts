@@ -33,7 +33,7 @@ import type { RevertedTask } from '../task/worktree.ts';
 import { type BudgetStage, canProgress, canProgressAt, isActive, mayUseReserve } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { Incident, Reserve, RunPhase, RunRecord } from './run-record.ts';
-import type { LandedPart, PushedResult, RunResult } from './run-result.ts';
+import type { EarlyLanding, PushedResult, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 import { awaitsStarter } from './succession.ts';
 
@@ -102,13 +102,13 @@ export interface RunJson {
     /** The machine in whose clone a shared run has landed. */
     readonly machine?: string;
   } | null;
-  /** The latest part of its backlog that has landed while other tasks were left. `result.into` is set when the rest has. */
-  readonly landedPart?: LandedPart;
+  /** The latest landing of finished items while other tasks were left. `result.into` is set when the rest has. */
+  readonly landedPart?: EarlyLanding;
   /** Its latest pull request, and the commit that it has pushed there. Absent below log level 14. */
   readonly proposal?: PushedResult;
   /** With `prPerItem`, the pull requests of its items. `result.pullRequest` is one of them. */
   readonly pulls?: readonly ItemPull[];
-  /** Present if the pull request of a part is merged: a commit of its base that has received the latest such part. */
+  /** Present if the pull request of an early landing is merged: a commit of its base that has received the latest of those. */
   readonly mergedIn?: string;
   /** Its tasks and items that are reverted now, by itself or by a later run. Absent if there are none. `counts` has the tasks as completed. */
   readonly revertedTasks?: readonly RevertedTask[];

@@ -197,9 +197,9 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly givenUp?: GoalMarks['givenUp'];
   /** Present if the run has added it to take these items out of the result. */
   readonly takesOut?: readonly string[];
-  /** Present if it belongs to a part of its run that has landed while other tasks were left. */
+  /** Present if its work has landed early, while other tasks were left. */
   readonly isLanded?: true;
-  /** Present if that part has landed as a pull request: a commit of its base that has received the task. */
+  /** Present if that landing was a pull request: a commit of its base that has received the task. */
   readonly mergedIn?: string;
   /** Present if its work on these items has been removed from the target or the pull request with git. */
   readonly goneItems?: readonly string[];

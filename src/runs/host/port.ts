@@ -41,7 +41,7 @@ export interface Workplace {
    * it can land. Given `tasks`, it considers only those, and does not look for a fix of the base.
    */
   updateResult(signal: AbortSignal, tasks?: readonly TaskJson[]): Promise<TaskSpec | undefined>;
-  /** Records in the log what the maintainer has made of the parts that the run has delivered. */
+  /** Records in the log what the maintainer has made of the run's early landings. */
   readTarget(signal: AbortSignal): Promise<void>;
   /** Reads the issues of a backlog again; see `readIssueChanges`. */
   readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined>;

@@ -12,7 +12,7 @@ import { costUsdOf } from '#views/cost-rows.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { listResultFindings } from '#views/removed-work.ts';
-import { isWorkDone, landedPartText } from '#views/run-result.ts';
+import { earlyLandingText, isWorkDone } from '#views/run-result.ts';
 import type { FilterSource } from '#work/checks/held/filter.ts';
 import type { Landing } from '../land/landing-outcome.ts';
 import { wholeCostOf } from '../read/whole-cost.ts';
@@ -93,7 +93,7 @@ export function summaryOf({ durationMs, run, tasks }: Pick<RunReport, 'durationM
  * which must not reach a webhook.
  */
 export function outcomeOf(report: RunReport): string {
-  return [goalHeadline(report.run.goal, report.tasks) ?? [], landedPartText(report.run) ?? [], summaryOf(report)]
+  return [goalHeadline(report.run.goal, report.tasks) ?? [], earlyLandingText(report.run) ?? [], summaryOf(report)]
     .flat()
     .join('; ');
 }
@@ -102,7 +102,7 @@ export function outcomeOf(report: RunReport): string {
 export function endOf(report: RunReport): RunEnd {
   const { landing, run } = report;
   const missedTarget = run.into !== null && landing?.into === null && landing.pullRequest === undefined;
-  const rest = landedPartText(run) === undefined ? ', not landed' : ', the rest not landed';
+  const rest = earlyLandingText(run) === undefined ? ', not landed' : ', the rest not landed';
   const suffix = missedTarget || landing?.record?.error !== undefined ? rest : '';
   const stop = run.reason === undefined ? '' : `; resume with "raft-manager runs resume ${run.id}"; ${run.reason}`;
   // A command may contain a secret, which must not reach a webhook.

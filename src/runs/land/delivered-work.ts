@@ -96,7 +96,7 @@ async function findGoneItems(
   branches: readonly (Recipient | undefined)[],
 ): Promise<readonly string[]> {
   const gone = new Set(items.filter((item) => isGone(item, tasks)).map(({ id }) => id));
-  // The branch lacks an item that the run has taken out, although the tasks of its first try may have landed with a part.
+  // The branch lacks an item that the run has taken out, although the tasks of its first try may have landed early.
   const delivered = items.filter(({ state, takenOutBy }) => !takenOutBy || (state !== 'unmet' && state !== 'pending'));
   for (const branch of branches.filter((one) => one !== undefined)) {
     const work = listReceivedWork(delivered, tasks, branch);
@@ -106,7 +106,7 @@ async function findGoneItems(
   return [...gone];
 }
 
-/** The branch of this clone on which a part has landed. */
+/** The branch of this clone that has received an early landing. */
 async function readLocalTarget(options: StepOptions, tasks: readonly TaskJson[]): Promise<Recipient | undefined> {
   const { port, store, worktrees } = options;
   const { into: name, machine = port.machineName() } = (await store.run()).landedPart ?? {};
@@ -119,7 +119,7 @@ async function readLocalTarget(options: StepOptions, tasks: readonly TaskJson[])
 function findMergedTasks(tasks: readonly TaskJson[], { commit, received }: Recipient): TargetReading['merged'] {
   const indexesOf = (some: readonly TaskJson[]) => some.map(({ finishedIndex }) => finishedIndex ?? Infinity);
   const end = Math.min(...indexesOf(tasks.filter((task) => task.merged && !received.has(task.commit ?? ''))));
-  const part = tasks.filter((task) => task.state === 'completed' && (task.finishedIndex ?? Infinity) < end);
-  if (!part.some(({ isLanded, merged }) => merged && !isLanded)) return undefined;
-  return { commit, upTo: Math.max(...indexesOf(part.filter(({ merged, role }) => merged || role === 'tester'))) };
+  const completed = tasks.filter((task) => task.state === 'completed' && (task.finishedIndex ?? Infinity) < end);
+  if (!completed.some(({ isLanded, merged }) => merged && !isLanded)) return undefined;
+  return { commit, upTo: Math.max(...indexesOf(completed.filter(({ merged, role }) => merged || role === 'tester'))) };
 }

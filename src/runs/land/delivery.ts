@@ -7,7 +7,7 @@ import { goalStanding } from '#domain/goal/standing.ts';
 import { validNotices } from '#domain/queue/queue-record.ts';
 import { isFinal } from '#domain/run/completion.ts';
 import { hasEnded as hasRunEnded, pullRequestOf, type RunJson } from '#domain/run/run.ts';
-import type { LandedPart, RunResult } from '#domain/run/run-result.ts';
+import type { EarlyLanding, RunResult } from '#domain/run/run-result.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import type { AgentFailure, Blocker, Delivery, LandingOutcome } from '#views/landing-outcome.ts';
 import { goalDoubt } from '#views/landing-text.ts';
@@ -22,7 +22,7 @@ import { changesNothing, foldResult } from './final-history.ts';
 import { goalWarnings } from './goal-check.ts';
 import { factsOf, type RunEnding, recordOf } from './landing-outcome.ts';
 import { destinationOf, type LandingVeto, landOnBranch } from './landing-rule.ts';
-import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions, syncBranches } from './landing-steps.ts';
+import { baseLackedBy, failedAt, type Noted, type StepOptions, syncBranches, tryHolding } from './landing-steps.ts';
 import { propose } from './proposal.ts';
 import { landInto } from './result-update.ts';
 
@@ -65,10 +65,10 @@ export async function landResult(
 }
 
 /**
- * Records the finished part of a backlog if the target has it and the log does not know: after a crash, or a merge by hand.
+ * Records an early landing if the target has the finished items and the log does not know: after a crash, or a merge by hand.
  * Returns notices for the user.
  */
-export async function recordLandedPart(options: StepOptions): Promise<readonly string[]> {
+export async function recordEarlyLanding(options: StepOptions): Promise<readonly string[]> {
   const { by, port, run, store, worktrees } = options;
   const { into, pullRequest } = worktrees;
   const commit = run.queue?.head;
@@ -120,7 +120,7 @@ async function finishBacklog(options: StepOptions, closed: ClosedRun): Promise<N
   const hasMerged = tasks.some(({ isLanded, merged }) => merged && !isLanded);
   if (run.goal?.items === undefined || !hasMerged || !isDue) return { notices: [], value: false };
   // After an error, the delivery meets it too and reports it.
-  const { notices, value } = await attempt(options, async (held) => {
+  const { notices, value } = await tryHolding(options, async (held) => {
     await foldResult(held, store);
     return changesNothing(held, await store.run());
   });
@@ -170,8 +170,8 @@ async function deliverWork(options: StepOptions, closed: CurrentRun): Promise<No
   return { notices, value: hasMerged ? await undelivered(options, closed) : empty };
 }
 
-/** Whether this landing is to the branch and the clone that have received `part`, and the user does not ask for it again. */
-function isTargetOf({ into, machine }: LandedPart, { port, worktrees }: StepOptions): boolean {
+/** Whether this landing is to the branch and the clone of an early one, and the user does not ask for it again. */
+function isTargetOf({ into, machine }: EarlyLanding, { port, worktrees }: StepOptions): boolean {
   const isSameClone = machine === undefined || machine === port.machineName();
   return isSameClone && into === worktrees.into && worktrees.pullRequest === undefined && worktrees.withBase !== true;
 }
@@ -186,7 +186,7 @@ async function deliverToBranch(
   const notices: string[] = [];
   const moveBranch = async (veto: LandingVeto): Promise<Blocker | undefined> => {
     if (tried?.blocker !== undefined && tried.commits === (await commitsOf(options, into))) return tried.blocker;
-    const moved = await attempt(options, (held) => landInto(held, into, veto));
+    const moved = await tryHolding(options, (held) => landInto(held, into, veto));
     notices.push(...moved.notices);
     return moved.value;
   };
@@ -194,8 +194,8 @@ async function deliverToBranch(
   if (blocker !== undefined) return { notices, value: await failedAt('branch', blocker, options) };
   if (previousTip === undefined) notices.push(`created branch ${into}`);
   const setup = await setupAfter(options, { into, previousTip }).catch(ifSwarmError);
-  const part = ending === 'complete' ? undefined : (await store.queue())?.head;
-  return { notices, value: { kind: 'landed', into, ...present({ part, setup }) } };
+  const earlyHead = ending === 'complete' ? undefined : (await store.queue())?.head;
+  return { notices, value: { kind: 'landed', into, ...present({ earlyHead, setup }) } };
 }
 
 /** The `setup` script that the user should run, if the landing has changed dependency files. */

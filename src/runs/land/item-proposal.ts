@@ -9,7 +9,7 @@ import { isMergedInto } from '#work/git/place.ts';
 import { writePauseOf } from '../prepare/follow-options.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import { describeItemPull } from '../result/result-work.ts';
-import { attempt, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
+import { failedAt, type Noted, type StepOptions, tryHolding } from './landing-steps.ts';
 import { publish } from './publish.ts';
 import { type ProposedBacklog, type PullOrder, planPullOrders } from './pull-orders.ts';
 
@@ -19,7 +19,7 @@ export async function proposeItems(
   backlog: ProposedBacklog,
 ): Promise<Noted<Delivery> | undefined> {
   const sender = new PullSender(options, backlog);
-  const { notices, value } = await attempt(options, async (held) => {
+  const { notices, value } = await tryHolding(options, async (held) => {
     const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond: [] });
     return missing ?? planPullOrders(options, held, { ...backlog, send: (order) => sender.send(order) });
   });

@@ -39,7 +39,7 @@ export async function openTrials(
   const copied = pulls.flatMap(({ commits }) => commits);
   const start = await mergeBase(place, [target.commit, chain.at(-1)?.id ?? target.commit]);
   const lines = new Map<string, readonly string[]>();
-  const attempt = async (group: WorkGroup, from: string, beside?: AbortSignal): Promise<GroupTrial> => {
+  const tryGroup = async (group: WorkGroup, from: string, beside?: AbortSignal): Promise<GroupTrial> => {
     const pull = group.pulls.length === 1 ? group.pulls[0] : undefined;
     const onto = pull ? await fetchPullBranch(place, { ...plan, ...pull }, signal) : { ...target, commit: from };
     if (onto === undefined) return { failure: `${plan.remote} has no branch ${pull?.branch}` };
@@ -63,11 +63,11 @@ export async function openTrials(
         );
       return commits.flatMap((id) => lines.get(id) ?? []);
     },
-    attempt,
+    tryGroup,
     async attemptTogether(groups, onTrial) {
       if (held.trialJobs < 2 || groups.length < 2 || work.checks.some(namesSharedService)) return;
       await runSideBySide(groups, { jobs: held.trialJobs, place }, async (group, at, stop) =>
-        onTrial(at, await attempt(group, target.commit, stop)),
+        onTrial(at, await tryGroup(group, target.commit, stop)),
       );
     },
   };

@@ -56,14 +56,14 @@ export function isInterrupted(outcome: LandingOutcome): boolean {
 
 /** Whether a branch has the whole result. */
 export function hasLanded(outcome: LandingOutcome): outcome is Extract<LandingOutcome, { into: string }> {
-  return (outcome.kind === 'landed' && outcome.part === undefined) || outcome.kind === 'already-landed';
+  return (outcome.kind === 'landed' && outcome.earlyHead === undefined) || outcome.kind === 'already-landed';
 }
 
 /** The `result` that the run stores for an outcome. Undefined if no delivery was attempted, and nothing new was found. */
 export function recordOf(outcome: LandingOutcome): RunResult | undefined {
   switch (outcome.kind) {
     case 'landed': {
-      const { into, part: commit, setup } = outcome;
+      const { into, earlyHead: commit, setup } = outcome;
       return { ...(commit === undefined ? { into } : { part: { into, commit } }), ...present({ setup }) };
     }
     case 'already-landed':

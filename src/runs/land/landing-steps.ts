@@ -56,7 +56,10 @@ export function stepOptionsOf(options: LanderOptions): StepOptions {
 }
 
 /** Calls `use` while holding the merge queue. An error of git is returned as a refusal; an error of the log is thrown. */
-export function attempt<T>(options: StepOptions, use: (result: HeldResult) => Promise<T>): Promise<Noted<T | Refusal>> {
+export function tryHolding<T>(
+  options: StepOptions,
+  use: (result: HeldResult) => Promise<T>,
+): Promise<Noted<T | Refusal>> {
   return holding(options, use, (error): Refusal => {
     if (options.signal.aborted && hasCode(error, 'STOPPED')) return { kind: 'interrupted' };
     if (!hasExternalCode(error) && !hasCode(error, 'SANDBOX_UNAVAILABLE') && !isTransient(error)) throw error;

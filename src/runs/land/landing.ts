@@ -11,10 +11,10 @@ import { hostWaitOptions } from '../record/host-wait.ts';
 import { settingsOf } from '../record/settings.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import { mayBeProposed, readProposal, recordTarget } from './delivered-work.ts';
-import { commitsOf, landResult, type Preparation, recordLandedPart } from './delivery.ts';
+import { commitsOf, landResult, type Preparation, recordEarlyLanding } from './delivery.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
 import type { RunEnding } from './landing-outcome.ts';
-import { attempt, type LanderOptions, type StepOptions, stepOptionsOf } from './landing-steps.ts';
+import { type LanderOptions, type StepOptions, stepOptionsOf, tryHolding } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { bringUpToDate, catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
@@ -26,9 +26,9 @@ export class Lander {
     this.#options = stepOptionsOf(options);
   }
 
-  /** Records a part that the target has received unnoticed, and what is gone from it. Call it before a resumed run merges further work. */
+  /** Records an early landing that the log has missed, and what is gone from the target. Call it before a resumed run merges further work. */
   async recover(): Promise<void> {
-    this.#remember({ notices: await recordLandedPart(this.#options) });
+    this.#remember({ notices: await recordEarlyLanding(this.#options) });
     const { context, run } = this.#options;
     const isShared = settingsOf(context.project, run).worktrees?.remote !== undefined;
     if (run.goal?.unfinished === undefined && !(isShared && run.proposal)) return;
@@ -36,13 +36,13 @@ export class Lander {
     const { open } = (await recordTarget(this.#options).catch(ifSwarmError)) ?? {};
     if (!isShared || open === undefined || run.proposal?.commit !== run.queue?.head) return;
     // The merge queue of a shared run pushes to the branch of the pull request, and would set a reviewer's commits aside.
-    const { notices, value } = await attempt(this.#options, (held) =>
+    const { notices, value } = await tryHolding(this.#options, (held) =>
       prepareProposal(held, { open }, { isFinal: false, run }),
     );
     if (value !== undefined) this.#remember({ notices });
   }
 
-  /** Records what has become of the earlier parts. Call it before items are judged or taken out. */
+  /** Records what has become of the early landings. Call it before items are judged or taken out. */
   async readTarget(signal: AbortSignal): Promise<void> {
     const options = { ...this.#options, signal };
     if (options.run.goal?.unfinished === undefined) return;
@@ -55,7 +55,7 @@ export class Lander {
     const { by, context, store } = this.#options;
     const fix = signal.aborted || by.kind === 'stand-in' ? undefined : await findBaseFix(context, store);
     if (fix === undefined) return;
-    const { notices } = await attempt({ ...this.#options, signal }, (result) => adoptBaseFix(result, fix));
+    const { notices } = await tryHolding({ ...this.#options, signal }, (result) => adoptBaseFix(result, fix));
     this.#remember({ notices });
   }
 
@@ -98,7 +98,7 @@ async function updateBeforeClosing(
   if (!(await needsUpdate(options, tasks))) return { notices: [] };
   const { pullRequest } = worktrees;
   const into = pullRequest === undefined ? worktrees.into : undefined;
-  const { notices, value } = await attempt(options, async (result) => {
+  const { notices, value } = await tryHolding(options, async (result) => {
     if (pullRequest !== undefined && pullRequest.branch === undefined)
       return prepareProposal(result, await readProposal(options), { isFinal: isFinal(tasks), run: await store.run() });
     if (into === undefined) return catchUpWithPullBranch(result, { signal, start: run.base });
@@ -124,7 +124,7 @@ async function needsUpdate(options: StepOptions, tasks: readonly TaskJson[]): Pr
   if (pullRequest !== undefined) return pullRequest.branch !== undefined || mayBeProposed(options);
   // No user has asked for the run in the clone of a stand-in, so its branches say nothing about the run.
   if (into === undefined || by.kind === 'stand-in') return false;
-  // The user may have removed a part from the target.
+  // The user may have removed landed work from the target.
   if (tasks.some(({ isLanded }) => isLanded)) return true;
   return ![undefined, run.base].includes(await options.port.tipOf(worktrees, into));
 }

@@ -14,7 +14,7 @@ export interface TrialPort {
   /** `commits`, and those whose lines they build on. */
   withChangedLines(commits: readonly string[]): Promise<readonly string[]>;
   /** Copies and verifies a group: on the branch of its only pull request, or else on `start`. */
-  attempt(group: WorkGroup, start: string): Promise<GroupTrial>;
+  tryGroup(group: WorkGroup, start: string): Promise<GroupTrial>;
   /** Tries several groups at a time on the first start, as far as that is safe. A failure there is not final. */
   attemptTogether(
     groups: readonly WorkGroup[],
@@ -90,7 +90,7 @@ class Search {
       sets.map(({ members }) => join(members)),
       onTrial,
     );
-    for (const [at, { members }] of left) await onTrial(at, await this.#attempt(members, start));
+    for (const [at, { members }] of left) await onTrial(at, await this.#tryMembers(members, start));
   }
 
   /** Each due group with all that it is known to need or to be needed by, if none has a pull request or an obstacle. */
@@ -117,7 +117,7 @@ class Search {
     const isApart = urls.length > 0 && (joined.pulls.length > 1 || group.undoesMerged);
     const trial = isApart
       ? { failure: `it needs the work of ${urls.join(' and ')}; merge ${urls.length > 1 ? 'those' : 'that'} first` }
-      : await this.#attempt(members, start);
+      : await this.#tryMembers(members, start);
     if ('failure' in trial) return this.#replace([group], { trial, ...group });
     const added = members.filter((one) => !neighbours.includes(one));
     const reasons = [
@@ -133,7 +133,7 @@ class Search {
     if (known.some(({ obstacle }) => obstacle !== undefined)) return undefined;
     let [needed, pool] = [known, await this.#listCandidates(known)];
     const passesWith = async (count: number): Promise<boolean> =>
-      'copies' in (await this.#attempt(await this.#close([...needed, ...pool.slice(0, count)]), start));
+      'copies' in (await this.#tryMembers(await this.#close([...needed, ...pool.slice(0, count)]), start));
     while (!(await passesWith(0))) {
       const count = await findLeast(passesWith, [Math.min(1, pool.length), pool.filter(isPlaced).length, pool.length]);
       if (count === undefined) return undefined;
@@ -163,13 +163,13 @@ class Search {
     return added.length === 0 ? members : this.#close([...members, ...added]);
   }
 
-  async #attempt(members: readonly TriedGroup[], start: string): Promise<GroupTrial> {
+  async #tryMembers(members: readonly TriedGroup[], start: string): Promise<GroupTrial> {
     const barred = members.find(({ obstacle }) => obstacle !== undefined);
     if (barred === members[0]) return { failure: `it ${barred?.obstacle}` };
     if (barred !== undefined) return { failure: `it needs ${nameGroups([barred])}, which ${barred.obstacle}` };
     const group = this.#join(members);
     const key = `${group.pulls.length === 1 ? '' : start} ${group.commits.toSorted().join()}`;
-    const trial = this.#trials.get(key) ?? (await this.#port.attempt(group, start));
+    const trial = this.#trials.get(key) ?? (await this.#port.tryGroup(group, start));
     this.#trials.set(key, trial);
     return trial;
   }

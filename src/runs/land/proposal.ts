@@ -14,7 +14,7 @@ import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-w
 import { proposeItems } from './item-proposal.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { damageRefusal } from './landing-rule.ts';
-import { attempt, baseLackedBy, failedAt, type Noted, type StepOptions } from './landing-steps.ts';
+import { baseLackedBy, failedAt, type Noted, type StepOptions, tryHolding } from './landing-steps.ts';
 import { publish } from './publish.ts';
 import { catchUpWithPullBranch, prepareProposal } from './result-update.ts';
 
@@ -61,7 +61,7 @@ async function whyNotProposed(
 
 async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEnding): Promise<Noted<Delivery>> {
   const { context, signal, store, worktrees } = options;
-  const { notices, value } = await attempt(options, async (held) => {
+  const { notices, value } = await tryHolding(options, async (held) => {
     const proposed = (await mayBeProposed(options)) ? await recordTarget(options) : {};
     const { base = await fetchBase(worktrees, plan, signal), replaces } = proposed;
     const run = await store.run();
@@ -112,7 +112,7 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
 
 async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<Delivery>> {
   const { run, signal, worktrees } = options;
-  const { notices, value } = await attempt(options, async (result) => {
+  const { notices, value } = await tryHolding(options, async (result) => {
     const update = await catchUpWithPullBranch(result, { signal, start: run.base });
     // The agents of the run have had their turn, and no further run is started for the branch of a pull request.
     if (isMismatch(update)) return { kind: 'pull-branch-moved', mismatch: update } as const;

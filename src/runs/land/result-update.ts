@@ -68,7 +68,7 @@ export function landInto(result: HeldResult, into: string, veto: LandingVeto): P
 
 /**
  * Prepares the head for a pull request. It includes the commits that the user has added to the result branch, and those
- * that reviewers have pushed. The work moves onto `base` if an earlier part is merged, or if it builds on commits that
+ * that reviewers have pushed. The work moves onto `base` if an early landing is merged, or if it builds on commits that
  * the user has neither pushed there nor approved. Returns why that is impossible.
  */
 export async function prepareProposal(
@@ -117,13 +117,13 @@ async function leaveOutBase(
   const text = lackedText(division.base, base.name);
   // The unfinished tasks would bring the commits back.
   if (!isFinal) return { blocker: { kind: 'base-discarded', commits: text } };
-  // A part that has landed on a local branch would be left out too, although the description claims its items.
+  // An early landing on a local branch would be left out too, although the description claims its items.
   if (run.landedPart !== undefined)
     return { blocker: await refuseBase(result, { division, text }, { kind: 'entangled' }) };
   return { onto: { name: base.name, commit: base.commit } };
 }
 
-/** The branch that the result must be brought up to date with, because a part was merged or a reviewer has pushed. */
+/** The branch that the result must be brought up to date with, because an early landing was merged or a reviewer has pushed. */
 async function findMovedBranch(result: HeldResult, { base, open }: PullBranches, run: RunJson) {
   const { head } = await result.read();
   const isRewritten = async (branch: NamedCommit): Promise<boolean> =>

@@ -9,7 +9,7 @@ import { awaitsLanding, type RunJson } from '#domain/run/run.ts';
 import { markReverted, revertedAmong } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { splitTaskId } from '#domain/task/task-id.ts';
-import { findCarrier, findDeliveryStep, type RevertFamily, withOwnPendingReverts } from './pending-reverts.ts';
+import { findCarrier, findPendingDelivery, type RevertFamily, withOwnPendingReverts } from './pending-reverts.ts';
 import type { LogReader } from './run-log.ts';
 
 interface LoggedRun {
@@ -60,7 +60,7 @@ export function laterRevertsAmong(all: readonly LoggedRun[]): (logged: LoggedRun
 /** The run of `family` with what the later runs have reverted in it. `tasks` are those of all these runs. */
 function withLaterReverts(family: RevertFamily, tasks: readonly TaskJson[]): RunJson {
   const { later, run } = family;
-  const steps = new Map(tasks.map((task) => [task.id as string, findDeliveryStep(task, family)]));
+  const steps = new Map(tasks.map((task) => [task.id as string, findPendingDelivery(task, family)]));
   const revertedAfter = (some: readonly TaskJson[]) =>
     revertedAmong(markReverted(some).filter(({ runId }) => runId === run.id)) ?? [];
   const revertedTasks = revertedAfter(tasks.filter(({ id }) => steps.get(id) === undefined));

@@ -35,7 +35,7 @@ export function findCarrier(run: RunJson, { all, later }: RevertFamily): RunJson
  * What remains to be done until a task of a later run reaches the place to which the run of `family` was delivered. Undefined if it
  * has arrived, or if the work has not been delivered either.
  */
-export function findDeliveryStep(
+export function findPendingDelivery(
   task: TaskJson,
   family: RevertFamily,
 ): Pick<PendingRevert, 'command' | 'pullRequest'> | undefined {

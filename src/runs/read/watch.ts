@@ -127,8 +127,10 @@ export function pollRun(
 /** Whether a run is running, or has stopped and its host on this machine has yet to land the finished part of its backlog. */
 function isBusy({ project }: ReadContext, { goal, into, key, landedPart, queue, state }: RunJson): boolean {
   if (state === 'running') return true;
-  const hasPart = goal?.unfinished !== undefined && into !== null && landedPart?.commit !== queue?.head;
-  return hasPart && !hasEnded(state) && goalStanding(goal).mayLand && hostOf(runFolderOf(project, key)) !== undefined;
+  const hasUnlandedHead = goal?.unfinished !== undefined && into !== null && landedPart?.commit !== queue?.head;
+  return (
+    hasUnlandedHead && !hasEnded(state) && goalStanding(goal).mayLand && hostOf(runFolderOf(project, key)) !== undefined
+  );
 }
 
 /** Polls the swarm, and throws when no node responds. A response from any node is enough, even without a quorum. */

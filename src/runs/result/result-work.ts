@@ -62,8 +62,10 @@ export async function readResultWork(
   // A continuing run starts at a commit of the result, which is not the user's.
   const onUserCommits = done.filter((one) => one.run.id === runs[0] || one.spec.worktree?.base !== one.run.base);
   // The target in another clone never had a part, and a result without further work is delivered as a whole.
-  const inParts = merged.filter((one) => one.task.isLanded && otherMachine(one.run.landedPart?.machine) === undefined);
-  const landed = inParts.length < merged.length ? inParts : [];
+  const landedEarly = merged.filter(
+    (one) => one.task.isLanded && otherMachine(one.run.landedPart?.machine) === undefined,
+  );
+  const landed = landedEarly.length < merged.length ? landedEarly : [];
   return {
     runs,
     continued: entries.map((one) => one.run),

@@ -15,7 +15,7 @@ import { goalHeadline } from '#views/goal-report.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
-import { landedPartText, revertedText, workCountsOf } from '#views/run-result.ts';
+import { earlyLandingText, revertedText, workCountsOf } from '#views/run-result.ts';
 import { Cards, costOf } from './cards.ts';
 import { coalesce } from './coalesce.ts';
 import { DiffstatSampler } from './diffstat-sampler.ts';
@@ -360,7 +360,7 @@ const NEXT_STEPS: Readonly<Record<Exclude<RunJson['state'], 'running'>, string>>
 function outcomeOf(run: RunJson): string | null {
   const { result, state } = run;
   if (state === 'running') return null;
-  const part = landedPartText(run);
+  const part = earlyLandingText(run);
   const landing = [
     result?.into == null ? '' : `; landed on ${result.into}`,
     part === undefined ? '' : `; ${part}`,

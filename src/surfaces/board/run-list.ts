@@ -9,8 +9,8 @@ import { isFollowable } from '#runs/read/following.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import {
   currentGoalStatus,
+  earlyLandingText,
   isResultEmpty,
-  landedPartText,
   remainingBranch,
   revertedText,
   workCountsOf,
@@ -68,7 +68,7 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     goal: excerptOf(goal),
     ...(goalStanding(run.goal).is === 'partly-met' && !run.goal?.isOutdated && { hasOnlyOpenItems: true }),
     ...present({ goalStatus: currentGoalStatus(run.goal), follow: run.follow, reverted: revertedText(run) }),
-    ...present({ landed: landedPartText(run) }),
+    ...present({ landed: earlyLandingText(run) }),
     title: excerptOf(title ?? run.goal?.title ?? goal),
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     total: Object.values(work).reduce((sum, count) => sum + count, 0),

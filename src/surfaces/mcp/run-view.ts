@@ -23,7 +23,7 @@ import { interruptionLines, runCountsText } from '#views/interruption.ts';
 import { listWaitingItems } from '#views/item-report.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
-import { currentGoalStatus, landedPartText, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
+import { currentGoalStatus, earlyLandingText, remainingBranch, revertedText, setupLines } from '#views/run-result.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
 import { goalView } from './goal-view.ts';
@@ -161,7 +161,7 @@ function headOf(run: RunJson): string {
     counts || 'no tasks',
     wholeCost ?? cost ?? [],
     landed === null ? [] : `landed: ${asData(landed)}`,
-    landedPartText(run) ?? [],
+    earlyLandingText(run) ?? [],
     revertedText(run) ?? [],
   ];
   const reason = run.reason === undefined ? '' : ` (${asData(run.reason)})`;

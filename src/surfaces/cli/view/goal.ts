@@ -40,7 +40,9 @@ export const CHECK_EFFECTS = {
 } as const;
 
 /** The purpose and the arguments of each command for a check that needs review. Empty for any other task. */
-export function checkSteps(task: Pick<TaskJson, 'id' | 'reason' | 'role' | 'runId' | 'state'>): [string, string][] {
+export function listCheckCommands(
+  task: Pick<TaskJson, 'id' | 'reason' | 'role' | 'runId' | 'state'>,
+): [string, string][] {
   if (task.role !== 'tester' || !waitsForPerson(task, 'run')) return [];
   const name = `${task.runId}/${bareId(task.id)}`;
   return [
@@ -52,7 +54,7 @@ export function checkSteps(task: Pick<TaskJson, 'id' | 'reason' | 'role' | 'runI
   ];
 }
 
-/** `checkSteps`, as `to PURPOSE: COMMAND`. */
-export function checkHints(task: Parameters<typeof checkSteps>[0], command = 'raft-manager'): readonly string[] {
-  return checkSteps(task).map(([purpose, args]) => `to ${purpose}: ${command} ${args}`);
+/** `listCheckCommands`, as `to PURPOSE: COMMAND`. */
+export function checkHints(task: Parameters<typeof listCheckCommands>[0], command = 'raft-manager'): readonly string[] {
+  return listCheckCommands(task).map(([purpose, args]) => `to ${purpose}: ${command} ${args}`);
 }

@@ -20,7 +20,7 @@ import { incidentFacts } from '#views/incidents.ts';
 import { withoutTally } from '#views/landing-text.ts';
 import { currentNotices } from '#views/queue-text.ts';
 import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
-import { isWorkDone, landedPartText, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
+import { earlyLandingText, isWorkDone, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
 import { listTaskWaits } from '#views/waiting-items.ts';
 import { issueTable, messageLines } from './closing-message.ts';
 import { wholeCostLines } from './costs.ts';
@@ -149,7 +149,7 @@ function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options:
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
     ...delayLines(run, options),
-    ...(report.landing === undefined ? [] : [landedPartText(run) ?? []].flat().map(plain)),
+    ...(report.landing === undefined ? [] : [earlyLandingText(run) ?? []].flat().map(plain)),
     ...deliveryLines(report, detail),
     ...closingLines(run, tasks),
   ];

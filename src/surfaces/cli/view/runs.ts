@@ -27,8 +27,8 @@ import { countItems, isClaimed } from '#views/item-report.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
 import { describeCriterion, reportParts } from '#views/report.ts';
 import {
+  earlyLandingText,
   isResultEmpty,
-  landedPartText,
   remainingBranch,
   revertedText,
   setupLines,
@@ -40,7 +40,7 @@ import { wholeCostText } from '#views/whole-cost.ts';
 import { costCell } from './costs.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { followLines } from './follow.ts';
-import { checkSteps, goalLines } from './goal.ts';
+import { goalLines, listCheckCommands } from './goal.ts';
 import { queueLines } from './queue.ts';
 import { detailedSections } from './report-lists.ts';
 import { limitsText, usageWords } from './status.ts';
@@ -76,7 +76,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'DONE', value: (run) => `${workCountsOf(run).completed}/${totalOf(workCountsOf(run))}`, align: 'right' },
     { title: 'COST', value: wholeCostCell, align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
-    { title: 'RESULT', value: (run) => joinFacts(landedPartText(run), run.reason ?? resultCell(run)), least },
+    { title: 'RESULT', value: (run) => joinFacts(earlyLandingText(run), run.reason ?? resultCell(run)), least },
   ];
   const { columns = Number.POSITIVE_INFINITY } = options;
   const titles = runs.map(({ goal }) => goal?.title);
@@ -124,7 +124,7 @@ function resultAndGoal(run: RunJson): string {
 
 /** Where the result is, and what was reverted; `-` if there is nothing to say yet. */
 export function resultText(run: RunJson): string {
-  return joinFacts(landedPartText(run), deliveryText(run), revertedText(run));
+  return joinFacts(earlyLandingText(run), deliveryText(run), revertedText(run));
 }
 
 function joinFacts(...facts: readonly (string | undefined)[]): string {
@@ -174,7 +174,7 @@ export function historyLines(
     ...detailedSections([...unchecked, ...messages, ...folded], options.columns),
     ...(isQueueNotable(queue) ? queueLines(queue) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
-    ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(checkSteps)), ...steps], options),
+    ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(listCheckCommands)), ...steps], options),
   ];
 }
 
@@ -199,7 +199,7 @@ function factsOf(run: RunJson, tasks: RunHistory['tasks'], now: number): readonl
   const { base, budget, createdAt, file, grantedCommands = [], id, into, paused, result, state } = run;
   const limits = limitsText(budget);
   const outcome =
-    run.reverted === undefined && result?.error ? joinFacts(landedPartText(run), result.error) : resultText(run);
+    run.reverted === undefined && result?.error ? joinFacts(earlyLandingText(run), result.error) : resultText(run);
   return [
     ['run', id],
     ['state', state === 'running' && paused !== null ? `paused: ${paused}` : state],

@@ -5,7 +5,7 @@
 
 import { type Finding, isDamage, listFindingItems, needsRepair } from '#domain/findings/finding.ts';
 import { type CriterionVerdict, type GoalCheck, isPassing, verdictWord } from '#domain/goal/goal.ts';
-import { unbuiltParts } from '#domain/goal/verdict.ts';
+import { unbuiltCriteria } from '#domain/goal/verdict.ts';
 import { type ItemJson, isItemAnswer } from '#domain/item/item.ts';
 import { isRevert } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
@@ -106,7 +106,7 @@ export function decideScope(facts: ScopeFacts): TesterScope {
     asked.length > 0 ||
     defects.length > 0 ||
     share.findings.some((one) => isNewConcern(one, { since, work })) ||
-    share.earlier.flatMap(unbuiltParts).length > 0 ||
+    share.earlier.flatMap(unbuiltCriteria).length > 0 ||
     (share.hasRemainder && uncovered.length > 0);
   const changed = difference.paths.filter((path) => !isOfOthers(path));
   // A tester that is called always has a criterion to try, because a program may rely on that.

@@ -57,12 +57,12 @@ export async function divideResult(
   const isOfTask = (entry: LogEntry): boolean =>
     taskCommits.has(entry.parents[1] ?? entry.id) || runs.some((run) => isCommitOfRun(entry, run));
   const landedMerges = log.filter((entry) => isTaskMerge(entry) && landed.has(entry.parents[1] ?? ''));
-  const inParts = withAncestors(log, [...landed, ...landedMerges.map(({ id }) => id)]);
+  const landedEarly = withAncestors(log, [...landed, ...landedMerges.map(({ id }) => id)]);
   const bases = new Set([...starts, ...landed]);
 
   const firstParents: LogEntry[] = [];
   for (let entry = entries.get(head); entry !== undefined; entry = entries.get(entry.parents[0] ?? '')) {
-    if (bases.has(entry.id) || inParts.has(entry.id)) break;
+    if (bases.has(entry.id) || landedEarly.has(entry.id)) break;
     firstParents.push(entry);
   }
   // A restack moves the result onto commits that the log does not record, so its first task marks where it begins.
@@ -76,7 +76,7 @@ export async function divideResult(
 
   const inBase = withAncestors(log, baseTips);
   const base = log.filter(({ id }) => inBase.has(id));
-  const isEntangled = base.some((entry) => isOfTask(entry) && !inParts.has(entry.id));
+  const isEntangled = base.some((entry) => isOfTask(entry) && !landedEarly.has(entry.id));
   return { work: chain.filter((entry) => !isUpdate(entry)), base, baseTips, isEntangled };
 }
 
