@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { type Commit, type Tip, TreeMerger } from '#work/git/tree-merger.ts';
+import { type Commit, type Tip, TreeMerger } from '#work/git/commits.ts';
 import { joinNeighbours } from '#work/worktree/conflicts/neighbours.ts';
 import { openCheckout } from '#work/worktree/open/merge-checkout.ts';
 import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';

@@ -3,32 +3,19 @@ import { hasKind, SwarmError } from '#base/errors/errors.ts';
 import { mkdir, rm } from '#base/shell/files.ts';
 import { type GitAnswer, type GitRun, gitFolderOf, gitSettings } from '#base/shell/git.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
+import { type Commit, type CommitDraft, hasSignature, listCommits, UTF8_MESSAGES, writeCommit } from './commits.ts';
 import { mergeVersions, readFileVersions, storeVersion } from './file-versions.ts';
 import type { Texts } from './line-merge.ts';
 import { omittedPaths } from './omitted-paths.ts';
 import { gitIn, type Worktree } from './place.ts';
-import { type CommitSettings, commitSettings, FALLBACK_IDENTITY, signingOption } from './signing.ts';
+import { type CommitSettings, commitSettings, FALLBACK_IDENTITY } from './signing.ts';
 import { type Git, loadIndex } from './temporary-index.ts';
 import { parseUnmerged, type Sides } from './versions.ts';
-
-export interface Commit {
-  readonly id: string;
-  readonly tree: string;
-  readonly parents: readonly string[];
-  /** The `GIT_AUTHOR_*` variables. */
-  readonly author: Readonly<Record<string, string>>;
-  readonly message: string;
-}
-
-/** A commit to write. Without `author`, the user is its author. */
-export type Draft = Omit<Commit, 'id' | 'author'> & Partial<Pick<Commit, 'author'>>;
 
 /** A commit and its tree. */
 export type Tip = Pick<Commit, 'id' | 'tree'>;
 
 export type Merged = { readonly tree: string } | { readonly conflicts: readonly string[] };
-
-const FORMAT = ['%H', '%T', '%P', '%an', '%ae', '%ad', '%B'];
 
 /**
  * Merges trees and writes commits without changing the HEAD, index or files of the checkout, whose lock the caller holds.
@@ -57,24 +44,12 @@ export class TreeMerger {
 
   /** Runs a git command that needs no index. */
   git(args: readonly string[], run: Partial<GitRun> = {}): Promise<GitAnswer> {
-    return gitIn(this.#checkout, args, { signal: this.#signal, settings: ['i18n.commitEncoding=UTF-8'], ...run });
+    return gitIn(this.#checkout, args, { signal: this.#signal, settings: UTF8_MESSAGES, ...run });
   }
 
   /** The commits that these arguments of `git rev-list` select. */
-  async list(...selection: readonly string[]): Promise<readonly Commit[]> {
-    const format = `--format=%x00${FORMAT.join('%x00')}%x00`;
-    const { stdout } = await this.git(['rev-list', '--encoding=UTF-8', '--date=raw', format, ...selection, '--']);
-    const fields = stdout.split('\0');
-    const commits: Commit[] = [];
-    for (let at = 1; at < fields.length; at += FORMAT.length + 1) {
-      const [id = '', tree = '', parents = '', name = '', email = '', date = '', message = ''] = fields.slice(
-        at,
-        at + FORMAT.length,
-      );
-      const author = { GIT_AUTHOR_NAME: name, GIT_AUTHOR_EMAIL: email, GIT_AUTHOR_DATE: `@${date}` };
-      commits.push({ id, tree, parents: parents === '' ? [] : parents.split(' '), author, message });
-    }
-    return commits;
+  list(...selection: readonly string[]): Promise<readonly Commit[]> {
+    return listCommits(this.#checkout, selection, this.#signal);
   }
 
   /** Reads commits by their full ids with one process, and returns a function that looks them up. */
@@ -88,21 +63,19 @@ export class TreeMerger {
   }
 
   /** Writes a commit, which is signed if the user's commits are. */
-  async write({ author, message, parents, tree }: Draft): Promise<Tip> {
-    const { identity, isSigned } = await this.#commitSettings();
-    const args = ['commit-tree', signingOption({ isSigned }), ...parents.flatMap((id) => ['-p', id]), tree];
-    const { stdout } = await this.git(args, { input: message, environment: { ...identity, ...author } });
-    return { id: stdout.trim(), tree };
+  async write(draft: CommitDraft): Promise<Tip> {
+    const settings = await this.#commitSettings();
+    return { id: await writeCommit(this.#checkout, draft, { settings, signal: this.#signal }), tree: draft.tree };
   }
 
   /** True if `commit` is unsigned although `write` would sign it. */
   async lacksSignature(commit: string): Promise<boolean> {
-    return (await this.#commitSettings()).isSigned && !(await this.#isSigned(commit));
+    return (await this.#commitSettings()).isSigned && !(await hasSignature(this.#checkout, commit, this.#signal));
   }
 
   /** True if `commit` is signed although `write` would not sign its copy, as after the key agent has forgotten a passphrase. */
   async losesSignature(commit: string): Promise<boolean> {
-    return !(await this.#commitSettings()).isSigned && (await this.#isSigned(commit));
+    return !(await this.#commitSettings()).isSigned && (await hasSignature(this.#checkout, commit, this.#signal));
   }
 
   /** Applies the difference between `base` and `theirs` to `ours` with a three-way merge. */
@@ -196,11 +169,6 @@ export class TreeMerger {
     if (conflicts.length > 0) return { conflicts };
     // Some conflicts between renamed directories leave no unmerged entry.
     return { conflicts: entriesOf(await this.git(['diff-tree', '-r', '-z', '--name-only', base, theirs.id])) };
-  }
-
-  async #isSigned(commit: string): Promise<boolean> {
-    const { stdout } = await this.git(['cat-file', 'commit', commit]);
-    return /^gpgsig/m.test(stdout.slice(0, stdout.indexOf('\n\n')));
   }
 
   /** Whether each path has git's own driver for text, or one that `overrides` have replaced. */

@@ -1,11 +1,12 @@
 /** Checks a task's commit before it is pushed or submitted. */
 
 import { DEFAULT_MAX_FILE_BYTES } from '#base/limits/tasks.ts';
+import type { Commit } from '../../git/commits.ts';
 import { type Change, isFile, Objects } from '../../git/objects.ts';
 import { isOmitted, type OmittedPaths, omittedPaths, withoutChanged } from '../../git/omitted-paths.ts';
 import { commitOf } from '../../git/place.ts';
 import { findUnfiltered } from '../../git/unfiltered.ts';
-import { type Commit, readAllCommits, squashCommits } from '../../worktree/commit/own-commits.ts';
+import { readAllCommits, squashCommits } from '../../worktree/commit/own-commits.ts';
 import { isDependencyPath, isInOneOf, markedFolders } from '../../worktree/files/dependency-folders.ts';
 import { existsElsewhere } from '../../worktree/files/local-commits.ts';
 import { readAttribution } from '../../worktree/files/provenance.ts';

@@ -5,6 +5,7 @@ import { hasExternalCode, SwarmError } from '#base/errors/errors.ts';
 import { rm } from '#base/shell/files.ts';
 import { gitError } from '#base/shell/git-errors.ts';
 import type { Conflict } from '#prompts/feedback.ts';
+import { writeCommit } from '../../git/commits.ts';
 import { type AbortOptions, gitIn, isMergedInto, resultBranch, type Worktree } from '../../git/place.ts';
 import { commitSettings, signingOption } from '../../git/signing.ts';
 import { statIn, unmergedPaths } from '../../git/versions.ts';
@@ -177,23 +178,12 @@ async function supersede(
   worktree: TaskWorktree,
   { before, signal, start }: AbortOptions & { readonly before: string; readonly start: string },
 ): Promise<string> {
-  const { identity, isSigned } = await commitSettings(worktree);
   const message = startMessage(
     worktree,
     `Merge ${before.slice(0, 12)} into ${resultBranch(worktree.place.run)}, which replaces it`,
   );
-  const args = [
-    'commit-tree',
-    signingOption({ isSigned }),
-    '-p',
-    start,
-    '-p',
-    before,
-    '-m',
-    message,
-    `${start}^{tree}`,
-  ];
-  return (await gitIn(worktree, args, { environment: identity, signal })).stdout.trim();
+  const draft = { message: `${message}\n`, parents: [start, before], tree: `${start}^{tree}` };
+  return writeCommit(worktree, draft, { settings: await commitSettings(worktree), signal });
 }
 
 /** Merges `commit` into the worktree. Returns false if it stopped at conflicts. */

@@ -4,6 +4,7 @@ import { rm } from '#base/shell/files.ts';
 import { pathShortener } from '#base/shell/machine-paths.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { COMMIT_ADVICE } from '#prompts/feedback.ts';
+import { type Commit, UTF8_MESSAGES } from '../../git/commits.ts';
 import { COMMIT_HOOKS, gitWithHooks, hasGitHook, readIfPresent } from '../../git/git-hooks.ts';
 import { Objects } from '../../git/objects.ts';
 import { gitIn, resultBranch, resultTip, type Worktree } from '../../git/place.ts';
@@ -38,7 +39,7 @@ import {
   withoutRepeatedTrailers,
   withTrailersOf,
 } from './commit-message.ts';
-import { type Commit, ownCommits, readCommits, rewriteCommits, UTF8_MESSAGES } from './own-commits.ts';
+import { ownCommits, readCommits, rewriteCommits } from './own-commits.ts';
 import { type ReconcileOptions, reconcile } from './reconcile.ts';
 import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
 import { readStaged, restageRewritten } from './restage.ts';

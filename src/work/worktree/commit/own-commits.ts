@@ -1,22 +1,10 @@
 import { invariant } from '#base/errors/errors.ts';
+import { type Commit, hasSignature, listCommits, writeCommit } from '../../git/commits.ts';
 import { gitIn } from '../../git/place.ts';
-import { type CommitSettings, commitSettings, signingOption } from '../../git/signing.ts';
+import { type CommitSettings, commitSettings } from '../../git/signing.ts';
 import type { TaskWorktree } from '../open/worktree.ts';
 import { changeRecord, readRecord } from '../record/record.ts';
 import { setCheckpoint } from './reflog.ts';
-
-export interface Commit {
-  readonly id: string;
-  readonly tree: string;
-  readonly parents: readonly string[];
-  /** The author as git stores it: `Name <address> seconds zone`. */
-  readonly author: string;
-  readonly isSigned: boolean;
-  readonly message: string;
-}
-
-/** The git settings that declare commit messages as UTF-8. We pass them so, whatever the user's editor writes. */
-export const UTF8_MESSAGES = ['i18n.commitEncoding=UTF-8'];
 
 /** The commits that `revisions` select along first parents, oldest first. */
 export function readCommits(worktree: TaskWorktree, revisions: readonly string[]): Promise<readonly Commit[]> {
@@ -24,25 +12,8 @@ export function readCommits(worktree: TaskWorktree, revisions: readonly string[]
 }
 
 /** The commits that `revisions` select, each after its parents. */
-export async function readAllCommits(worktree: TaskWorktree, revisions: readonly string[]): Promise<readonly Commit[]> {
-  const options = ['--header', '--encoding=UTF-8', '--topo-order', '--reverse'];
-  const { stdout } = await gitIn(worktree, ['rev-list', ...options, ...revisions, '--']);
-  return stdout.split('\0').slice(0, -1).map(parseCommit);
-}
-
-function parseCommit(text: string): Commit {
-  const [header = '', ...body] = text.split('\n\n');
-  const [id = '', ...lines] = header.split('\n');
-  const values = (name: string): string[] =>
-    lines.filter((line) => line.startsWith(`${name} `)).map((line) => line.slice(name.length + 1));
-  return {
-    id,
-    tree: values('tree')[0] ?? '',
-    parents: values('parent'),
-    author: values('author')[0] ?? '',
-    isSigned: lines.some((line) => line.startsWith('gpgsig')),
-    message: body.join('\n\n').replace(/(^|\n) {4}/g, '$1'),
-  };
+export function readAllCommits(worktree: TaskWorktree, revisions: readonly string[]): Promise<readonly Commit[]> {
+  return listCommits(worktree, ['--topo-order', '--reverse', ...revisions]);
 }
 
 /**
@@ -75,7 +46,8 @@ export async function rewriteCommits(
   for (const commit of commits) {
     const [parent, ...merged] = commit.parents;
     const message = messageOf(commit);
-    if (parent === tip && message === commit.message && (commit.isSigned || !settings.isSigned)) {
+    const isUnchanged = parent === tip && message === commit.message;
+    if (isUnchanged && (!settings.isSigned || (await hasSignature(worktree, commit.id, signal)))) {
       tip = commit.id;
       continue;
     }
@@ -119,24 +91,4 @@ export async function squashCommits(
   const { message } = (await readRecord(worktree.record)) ?? {};
   if (message?.commit === tip.id) await changeRecord(worktree.record, { message: { ...message, commit: squashed } });
   return squashed;
-}
-
-async function writeCommit(
-  worktree: TaskWorktree,
-  commit: Commit,
-  { settings, signal }: Pick<RewriteOptions, 'settings' | 'signal'>,
-): Promise<string> {
-  const parents = commit.parents.flatMap((id) => ['-p', id]);
-  const { stdout } = await gitIn(worktree, ['commit-tree', signingOption(settings), ...parents, commit.tree], {
-    input: commit.message,
-    settings: UTF8_MESSAGES,
-    environment: { ...settings.identity, ...authorOf(commit) },
-    signal,
-  });
-  return stdout.trim();
-}
-
-function authorOf({ author }: Commit): Readonly<Record<string, string>> {
-  const [, name, email = '', date] = /^([^<]+) <([^>]*)> (\d+ [+-]\d+)$/.exec(author) ?? [];
-  return name === undefined ? {} : { GIT_AUTHOR_NAME: name, GIT_AUTHOR_EMAIL: email, GIT_AUTHOR_DATE: `@${date}` };
 }

@@ -3,8 +3,9 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import type { Rewrite } from '#domain/commands/queue-command.ts';
 import { Pauses } from '../../git/changes.ts';
+import type { Commit } from '../../git/commits.ts';
 import type { RunPlace } from '../../git/place.ts';
-import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
+import type { Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { joinNeighbours } from '../conflicts/neighbours.ts';
 import { isTaskMerge, type LogEntry, withRewrittenIds } from '../record/task-commits.ts';
 import { applyStep, readSteps, withMerger } from './commit-steps.ts';

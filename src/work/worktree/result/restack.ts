@@ -1,7 +1,8 @@
 import { MAX_REWRITES } from '#base/limits/tasks.ts';
 import type { Rewrite } from '#domain/commands/queue-command.ts';
+import type { Commit } from '../../git/commits.ts';
 import { type RunPlace, refName } from '../../git/place.ts';
-import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
+import type { Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { withRewrittenIds } from '../record/task-commits.ts';
 
 /**

@@ -3,8 +3,9 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { ItemDivision, MergedPart, PlannedPart } from '#domain/item/division.ts';
+import type { Commit } from '../../git/commits.ts';
 import type { AbortOptions, Worktree } from '../../git/place.ts';
-import type { Commit, Tip, TreeMerger } from '../../git/tree-merger.ts';
+import type { Tip, TreeMerger } from '../../git/tree-merger.ts';
 import { finalMessage } from '../commit/commit-message.ts';
 import { joinDocuments } from '../conflicts/neighbours.ts';
 import { readFileDiffs, withWholeFiles, writePartTree } from '../parts/change.ts';
