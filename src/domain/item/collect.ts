@@ -12,6 +12,7 @@ import { asGone, findDelivery, findGivingUp, isGone, listKeptCommits } from './d
 import { listMergedCommits } from './division.ts';
 import type { ItemCommit, ItemJson, ItemOutcome } from './item.ts';
 import { formatAnswerSource, isItemAnswer, needsNoWork } from './item.ts';
+import { deriveState, hasState, itemState, ownState, withState } from './item-state.ts';
 import { listNeededCommits } from './needs.ts';
 import { findItemRepairs } from './repairs.ts';
 
@@ -65,7 +66,10 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const ids = tasks.map((one) => bareId(one.id));
   if (goal.unfinished === undefined) {
     const commits = listItemCommits(id, { state: outcome.state, tasks, work });
-    return { ...named, ...outcome, tasks: ids, ...present({ commits }) };
+    return withState(
+      { ...named, ...outcome, tasks: ids, ...present({ commits }) },
+      deriveState(outcome.state, outcome),
+    );
   }
   // The log and the tester must find the same delivery, so it does not depend on `verdicts`.
   const latest = findLatestVerdict(criterion, { all, tasks });
@@ -77,10 +81,12 @@ function describeItem(criterion: PlannedCriterion, { all, goal, repairs, verdict
   const commits = listItemCommits(id, { state: wasGivenUp ? 'unmet' : state, tasks: authors, work });
   const history = { id, tasks, commits: commits ?? [], claimed: claimed.state, verdict: latest };
   const isCarriedOver = item?.outcome?.is === 'partial' && tasks.length === 0;
-  const { isGivenUp, ...delivery } = findDelivery({ ...history, isCarriedOver }, goal, all);
-  const shown =
-    delivery.delivery === undefined ? outcome : exemptOutcome({ ...delivery, isGivenUp }, { claimed, latest });
-  return { ...named, ...shown, tasks: ids, ...present({ commits }), ...delivery };
+  const { isGivenUp, delivery, takenOutBy, ...cause } = findDelivery({ ...history, isCarriedOver }, goal, all);
+  const shown = delivery === undefined ? outcome : exemptOutcome({ delivery, isGivenUp }, { claimed, latest });
+  return withState(
+    { ...named, ...shown, tasks: ids, ...present({ commits }), ...cause },
+    deriveState(shown.state, { delivery, evidence: shown.evidence, takenOutBy }),
+  );
 }
 
 /** The commits that the work on an item needs, unless that work has been undone. Undefined if there are none. */
@@ -207,25 +213,26 @@ export function withRevertedItems(
   reverted: readonly Pick<RevertedTask, 'id' | 'partOf'>[],
 ): readonly ItemJson[] {
   const marked = items.map((item): ItemJson => {
-    const isReverted =
-      item.run === undefined &&
-      reverted.some(({ id, partOf }) => (partOf === undefined ? item.tasks.includes(id) : id === item.id));
-    // A user cannot revert what the run has left out or taken out.
-    const isAbsent = item.delivery === 'skipped' && (item.takenOutBy !== undefined || item.commits === undefined);
-    return isReverted && (item.state === 'done' || (item.state === 'unmet' && !isAbsent))
-      ? { ...item, state: 'reverted' }
-      : item;
+    const { is } = ownState(item);
+    const isReverted = reverted.some(({ id, partOf }) =>
+      partOf === undefined ? item.tasks.includes(id) : id === item.id,
+    );
+    // A user cannot revert what the run has taken out, or has left out without a commit.
+    const hasWork = is === 'done' || is === 'unmet' || is === 'to-take-out' || (is === 'left-out' && item.commits);
+    return isReverted && hasWork ? withState(item, { ...itemState(item), is: 'reverted' }) : item;
   });
-  const isUndone = (id: string | undefined): boolean => marked.some((one) => one.id === id && one.state === 'reverted');
+  const isUndone = (id: string | undefined): boolean =>
+    marked.some((one) => one.id === id && hasState(one, 'reverted'));
   return marked.map((item) => {
-    if (item.state === 'done' && item.commits === undefined && item.needs?.some((one) => isUndone(one.item)))
+    const own = itemState(item);
+    if (own.is === 'done' && item.commits === undefined && item.needs?.some((one) => isUndone(one.item)))
       return asGone(item);
-    if (item.state !== 'duplicate') return item;
+    if (own.is !== 'duplicate') return item;
     const { delivery, state = 'unmet' } = findOriginal(item, marked) ?? {};
     if (state === 'done' || state === 'no-change') return item;
     const isSkipped = item.commits === undefined && delivery !== undefined && delivery !== 'landed';
     const reason = `It is a duplicate of ${item.of}, which is ${state}.`;
-    return { ...item, state, reason, ...(isSkipped && { delivery: 'skipped' }) };
+    return withState({ ...item, reason }, deriveState(state, isSkipped ? { ...own, delivery: 'skipped' } : own));
   });
 }
 

@@ -6,6 +6,7 @@ import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from './issue-reading.ts';
 import { type ItemCommit, type ItemJson, isItemAnswer } from './item.ts';
+import { itemState, withState } from './item-state.ts';
 import { listNeededCommits } from './needs.ts';
 
 /** What the log has about one item. */
@@ -138,8 +139,12 @@ export function undoesMergedWork(
 }
 
 /** The record of an item that `isGone`. Its verdict no longer applies. */
-export function asGone({ evidence: _outdated, ...item }: ItemJson): ItemJson {
-  return { ...item, state: 'reverted', reason: 'Its changes were removed after their delivery.', delivery: 'skipped' };
+export function asGone(item: ItemJson): ItemJson {
+  const reason = 'Its changes were removed after their delivery.';
+  return withState(
+    { ...item, reason },
+    { is: 'reverted', delivery: 'skipped', takenOutBy: itemState(item).takenOutBy },
+  );
 }
 
 /** The latest completed tasks that have undone the work on an item: a user's revert, and the run's own removal. */

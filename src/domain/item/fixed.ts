@@ -4,13 +4,12 @@ import { oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '../goal/goal.ts';
 import type { TaskJson } from '../task/task.ts';
 import type { ItemJson } from './item.ts';
+import { itemState } from './item-state.ts';
 
 /** Whether an item is done and in the result, and a tester has shown that unless the run has none. */
-export function isFixedItem(
-  { delivery = 'landed', evidence, state }: ItemJson,
-  goal: Pick<GoalJson, 'status'>,
-): boolean {
-  return state === 'done' && delivery === 'landed' && (evidence !== undefined || goal.status === 'off');
+export function isFixedItem(item: ItemJson, goal: Pick<GoalJson, 'status'>): boolean {
+  const { delivery, evidence, is } = itemState(item);
+  return is === 'done' && delivery !== 'skipped' && (evidence !== undefined || goal.status === 'off');
 }
 
 /** Why a completed task has not fixed the issue from which it was imported; undefined if it has. */

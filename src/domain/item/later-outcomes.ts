@@ -9,6 +9,7 @@ import { toJson } from '../task/task-json.ts';
 import { withRevertedItems } from './collect.ts';
 import { asGone } from './delivery.ts';
 import { type ItemClaim, type ItemJson, isItemAnswer, joinClaims } from './item.ts';
+import { deriveState, itemState, withState } from './item-state.ts';
 
 /** The part of a later run that concerns the items of an earlier one. */
 export interface LaterRun {
@@ -44,12 +45,13 @@ function listClaims(task: TaskJson): readonly ItemClaim[] {
 /** The items of a run with what `run` has made of them. One that it has no answer for is not opened again. */
 export function withLaterRun(items: readonly ItemJson[], run: LaterRun): readonly ItemJson[] {
   const changed = items.map((item): ItemJson => {
+    const state = itemState(item);
     const later = run.items.find(({ id }) => id === item.id);
-    if (later !== undefined && (later.tasks.length > 0 || item.state === 'open')) return { ...later, run: run.id };
-    const claim = item.state === 'done' ? run.droppedItems?.find(({ id }) => id === item.id) : undefined;
+    if (later !== undefined && (later.tasks.length > 0 || state.is === 'open')) return { ...later, run: run.id };
+    const claim = state.is === 'done' ? run.droppedItems?.find(({ id }) => id === item.id) : undefined;
     if (claim === undefined) return item;
-    const { evidence: _outdated, ...rest } = item;
-    return { ...rest, state: claim.is === 'open' ? 'reverted' : 'unmet', ...present({ reason: claim.reason }) };
+    const dropped = deriveState(claim.is === 'open' ? 'reverted' : 'unmet', { ...state, evidence: undefined });
+    return withState({ ...item, ...present({ reason: claim.reason }) }, dropped);
   });
   // Duplicates share the fate of their original.
   return run.droppedItems === undefined ? changed : withRevertedItems(changed, []);
@@ -60,7 +62,9 @@ export function withFates(
   items: readonly ItemJson[],
   { gone, landed }: Record<'gone' | 'landed', readonly string[]>,
 ): readonly ItemJson[] {
-  const known = items.map((item): ItemJson => (landed.includes(item.id) ? { ...item, delivery: 'landed' } : item));
+  const known = items.map((item) =>
+    landed.includes(item.id) ? withState(item, deriveState(item.state, { ...item, delivery: 'landed' })) : item,
+  );
   return withRevertedItems(
     known.map((item) => (gone.includes(item.id) ? asGone(item) : item)),
     [],
