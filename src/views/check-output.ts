@@ -26,14 +26,14 @@ export function markedSummary({ coverage, summary }: Pick<Review, 'coverage' | '
 }
 
 /** A heading with the text up to the next one. `review` is the start of a review, and `other` has no heading. */
-export type CheckPart =
+export type CheckSection =
   | { readonly kind: 'verify' | 'review' | 'other'; readonly text: string }
   | { readonly kind: 'verdict'; readonly text: string; readonly verdict: string; readonly summary: string };
 
 const HEADINGS = /^(?=verify: |review of [0-9a-f]{12} by |review: )/m;
 
 /** Splits the text of a `check` entry of a transcript at its headings. */
-export function checkParts(output: string): readonly CheckPart[] {
+export function splitCheckOutput(output: string): readonly CheckSection[] {
   return output.split(HEADINGS).map((text) => {
     if (!HEADINGS.test(text)) return { kind: 'other', text };
     if (!text.startsWith('review: ')) return { kind: text.startsWith('verify: ') ? 'verify' : 'review', text };
@@ -45,8 +45,8 @@ export function checkParts(output: string): readonly CheckPart[] {
 /** The output of the last run of `verify` on the task's own work. `checks`: the `check` entries of a transcript. */
 export function lastVerifyOutput(checks: readonly string[], verify: string): string | undefined {
   const outputs = checks.flatMap((text) => {
-    const parts = text.split(verifyHeading(verify));
-    return parts.slice(1).filter((_, previous) => parts[previous]?.includes(ANNOUNCEMENTS.base) !== true);
+    const sections = text.split(verifyHeading(verify));
+    return sections.slice(1).filter((_, previous) => sections[previous]?.includes(ANNOUNCEMENTS.base) !== true);
   });
   return outputs.at(-1)?.split(ANNOUNCEMENTS.base, 1)[0];
 }

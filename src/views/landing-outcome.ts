@@ -4,7 +4,7 @@ import type { TaskSpec } from '#domain/commands/command.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { ArchivedFiles } from '#domain/task/worktree.ts';
 
-export type LandingOutcome = LandingFacts & ((Delivery & { readonly tally: Tally }) | Finding);
+export type LandingOutcome = LandingFacts & ((Delivery & { readonly tally: Tally }) | Observation);
 
 /**
  * Who lands a result: the run's own host, a host that stands in for it, the machine of the user when it returns to a run that
@@ -52,8 +52,8 @@ export type Delivery = Readonly<
   | AlreadyLanded
   /** `merged`: the user has merged the pull request of a part, and the result has no further work. */
   | { kind: 'proposed'; url: string; change: 'opened' | 'updated' | 'found' | 'merged'; items?: ItemProposals }
-  | { kind: 'blocked'; step: DeliveryStep; refusal: Refusal }
-  | { kind: 'mismatched'; step: DeliveryStep; mismatch: Mismatch; merge: string; agent?: AgentFailure }
+  | { kind: 'blocked'; operation: DeliveryOperation; refusal: Refusal }
+  | { kind: 'mismatched'; operation: DeliveryOperation; mismatch: Mismatch; merge: string; agent?: AgentFailure }
   /** The run has no target. `lacked` names the commits that the command `merge` would bring besides the work. */
   | { kind: 'kept'; isComplete: boolean; merge: string; lacked?: string }
   /** The run has a target, but was stopped or cancelled. `hasOpenRepair`: a repair is merged, and may yet be removed. */
@@ -77,14 +77,14 @@ type Empty = Readonly<{ kind: 'empty'; backlog?: 'undone' | 'unmerged' }>;
 
 type AlreadyLanded = Readonly<{ kind: 'already-landed'; into: string; isRecorded: boolean }>;
 
-/** The step at which a delivery has failed: moving a branch, preparing a new pull request or an addition to one, or pushing. */
-export type DeliveryStep = 'branch' | 'open' | 'add' | 'push';
+/** The operation in which a delivery has failed: moving a branch, preparing a new pull request or an addition to one, or pushing. */
+export type DeliveryOperation = 'branch' | 'open' | 'add' | 'push';
 
 /** Why no agent has removed a mismatch: none can be started, or its run did not land. */
 export type AgentFailure = Readonly<{ kind: 'unavailable'; reason: string } | { kind: 'failed'; run: string }>;
 
 /** What a landing has found out about a result that it does not deliver, because it is gone or not due. */
-export type Finding = Readonly<
+export type Observation = Readonly<
   | AlreadyLanded
   | { kind: 'on-other-branch'; branch: string }
   /** `landedOn` is the branch that has since lost the result. */

@@ -70,7 +70,7 @@ export function landingError(outcome: Failed): string {
     open: `failed to open a ${requestName(outcome.target.pullRequest)}: ${reason}`,
     add: `failed to update the pull request: ${reason}`,
     push: reason,
-  }[outcome.step];
+  }[outcome.operation];
 }
 
 /** Says why the result was not shown to meet the goal of its run. */
@@ -119,7 +119,7 @@ function outcomeLines(outcome: LandingOutcome): readonly string[] {
     case 'mismatched': {
       const [merged, error] = [mergedText(outcome.tally, result), landingError(outcome)];
       const [, ...advice] = explain(outcome);
-      return outcome.step === 'branch' ? [`${merged}, but ${error}`, ...advice] : [merged, error, ...advice];
+      return outcome.operation === 'branch' ? [`${merged}, but ${error}`, ...advice] : [merged, error, ...advice];
     }
     case 'kept':
       return [

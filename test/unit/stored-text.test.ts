@@ -13,7 +13,7 @@ import { ABANDONED, gateOfSubmission, gateReason, submissionStatus } from '#doma
 import { asBlock, hasBlock } from '#prompts/blocks.ts';
 import { REPORT, withMarkers } from '#prompts/feedback.ts';
 import { causeLines } from '#views/cause-text.ts';
-import { checkParts, reviewHeading, verdictHeading, verifyHeading } from '#views/check-output.ts';
+import { reviewHeading, splitCheckOutput, verdictHeading, verifyHeading } from '#views/check-output.ts';
 import { nextInstructionNote, readInstructionNote } from '#views/instruction-note.ts';
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
@@ -122,7 +122,7 @@ test('the headings of checks', () => {
     reviewHeading('0123456789abcdef', { agent: 'reviewer', executor: 'codex' }),
     verdictHeading('request-changes', 'two: things\n- a.ts: x\n'),
   ];
-  expect(checkParts(texts.join(''))).toEqual([
+  expect(splitCheckOutput(texts.join(''))).toEqual([
     { kind: 'other', text: texts[0] },
     { kind: 'verify', text: texts[1] },
     { kind: 'review', text: texts[2] },

@@ -218,7 +218,11 @@ async function undelivered(options: StepOptions, { ending, tasks }: ClosedRun): 
   const open = tasks.find((task) => isLandingTask(task) && !isFinal([task]));
   if (open !== undefined && into !== undefined && ending === 'incomplete') {
     const merge = await port.mergeCommand(worktrees, into, resultBranch(run));
-    return { kind: 'blocked', step: 'branch', refusal: { kind: 'task-open', task: open.id, state: open.state, merge } };
+    return {
+      kind: 'blocked',
+      operation: 'branch',
+      refusal: { kind: 'task-open', task: open.id, state: open.state, merge },
+    };
   }
   if (into !== undefined || pullRequest !== undefined) {
     const { fallback, head } = (await store.queue()) ?? {};

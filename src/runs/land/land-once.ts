@@ -9,7 +9,7 @@ import { awaitsLanding, type RunJson } from '#domain/run/run.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { qualifiedId } from '#domain/task/task-id.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
-import type { Finding } from '#views/landing-outcome.ts';
+import type { Observation } from '#views/landing-outcome.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '#work/git/branches.ts';
 import { commitOf, headRef, resultBranch } from '#work/git/place.ts';
 import { hasTaskCommits } from '#work/worktree/record/task-commits.ts';
@@ -109,7 +109,7 @@ async function landedEarlier(
   store: RunStore,
   worktrees: RunWorktrees,
   options: TryOptions,
-): Promise<Finding | undefined> {
+): Promise<Observation | undefined> {
   const [tasks, run] = [(await store.tasks()).filter(isInHistory), await store.run()];
   if (tasks.length === 0) return { kind: 'empty', ...(run.goal?.isUndone && { backlog: 'undone' }) };
   const loggedHead = (await store.queue())?.head;

@@ -7,7 +7,7 @@ import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import {
   type Blocker,
   type Delivery,
-  type DeliveryStep,
+  type DeliveryOperation,
   isMismatch,
   type LandingActor,
   type Refusal,
@@ -86,16 +86,17 @@ export async function syncBranches(options: StepOptions): Promise<readonly strin
 
 /** The outcome of a delivery that `blocker` has stopped. */
 export async function failedAt(
-  step: DeliveryStep,
+  operation: DeliveryOperation,
   blocker: Blocker,
   { hasEnded, port, signal, worktrees }: StepOptions,
 ): Promise<Delivery> {
   // An interrupted host gives no mismatch to an agent, so its run must stay resumable.
   const isForAgent = isMismatch(blocker) || blocker.kind === 'pull-branch-moved';
-  if (isForAgent && signal.aborted && !hasEnded) return { kind: 'blocked', step, refusal: { kind: 'interrupted' } };
-  if (!isMismatch(blocker)) return { kind: 'blocked', step, refusal: blocker };
+  if (isForAgent && signal.aborted && !hasEnded)
+    return { kind: 'blocked', operation, refusal: { kind: 'interrupted' } };
+  if (!isMismatch(blocker)) return { kind: 'blocked', operation, refusal: blocker };
   const merge = await port.mergeCommand(worktrees, blocker.into, resultBranch(worktrees.run));
-  return { kind: 'mismatched', step, mismatch: blocker, merge };
+  return { kind: 'mismatched', operation, mismatch: blocker, merge };
 }
 
 /** The user's commits that the result builds on and `branch` lacks. */

@@ -3,7 +3,7 @@
 import { shortened, withoutMiddle } from '#base/values/text.ts';
 import type { TaskDetail } from '#domain/task/task.ts';
 import { type AttemptTranscript, failedOutputOf, type OpenTranscript } from '#runs/inspect/transcript.ts';
-import { type CheckPart, checkParts } from '#views/check-output.ts';
+import { type CheckSection, splitCheckOutput } from '#views/check-output.ts';
 import { agentAndMachine } from '#views/machines.ts';
 import { commentText } from '#work/attempt/lease/comments.ts';
 import { CLIENTS } from '#work/clients/catalog.ts';
@@ -62,9 +62,9 @@ function contentsOf(transcript: AttemptTranscript, task: ConversationSource['tas
   let by: Speaker = 'agent';
   for (const entry of entries) {
     if (entry.type === 'check') {
-      const parts = checkParts(entry.text);
-      contents.push(...parts.flatMap((part) => markerOf(part, entry.at)));
-      by = speakerAfter(parts);
+      const sections = splitCheckOutput(entry.text);
+      contents.push(...sections.flatMap((section) => markerOf(section, entry.at)));
+      by = speakerAfter(sections);
     } else if (entry.type === 'feedback') contents.push(...feedbackOf(entry.text, entry.at, task));
     else if (entry.type !== 'tool-result' || !reports.has(entry.id)) {
       const content = contentOf(entry, by);
@@ -83,7 +83,7 @@ function withoutRepetition(contents: readonly Content[]): readonly Content[] {
 }
 
 /** The steps of a reviewer are in the same transcript, between the start of its review and the next check. */
-function speakerAfter(check: readonly CheckPart[]): Speaker {
+function speakerAfter(check: readonly CheckSection[]): Speaker {
   return check.at(-1)?.kind === 'review' ? 'reviewer' : 'agent';
 }
 
@@ -111,11 +111,11 @@ function contentOf(entry: Entry, by: Speaker): Content {
 }
 
 /** The conversation has the verdict of a review, but only the heading of a check. */
-function markerOf(part: CheckPart, at: number): readonly Content[] {
-  if (part.kind === 'verify') return [{ kind: 'check', at, text: part.text.split('\n', 1).join() }];
-  if (part.kind !== 'verdict') return [];
-  const label = VERDICTS[part.verdict];
-  const text = label === undefined ? part.text : `${label}: ${part.summary}`;
+function markerOf(section: CheckSection, at: number): readonly Content[] {
+  if (section.kind === 'verify') return [{ kind: 'check', at, text: section.text.split('\n', 1).join() }];
+  if (section.kind !== 'verdict') return [];
+  const label = VERDICTS[section.verdict];
+  const text = label === undefined ? section.text : `${label}: ${section.summary}`;
   return [{ kind: 'message', at, by: 'reviewer', text: text.trimEnd() }];
 }
 
@@ -180,7 +180,7 @@ function checksIn({ attempt, entries }: AttemptTranscript, task: ConversationSou
   const setup = task.worktree?.setup;
   return entries.flatMap((entry, index) => {
     if (entry.type !== 'check') return [];
-    return checkParts(entry.text).flatMap(({ kind, text }, position) => {
+    return splitCheckOutput(entry.text).flatMap(({ kind, text }, position) => {
       const head = { attempt, at: entry.at };
       if (kind === 'review' || kind === 'verdict') return [];
       const [first = '', ...rest] = text.split('\n');

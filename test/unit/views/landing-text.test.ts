@@ -1,6 +1,13 @@
 import { expect, test } from 'vitest';
 import type { TaskSpec } from '#domain/commands/command.ts';
-import type { BaseRefusal, Delivery, Finding, LandingFacts, LandingOutcome, Refusal } from '#views/landing-outcome.ts';
+import type {
+  BaseRefusal,
+  Delivery,
+  LandingFacts,
+  LandingOutcome,
+  Observation,
+  Refusal,
+} from '#views/landing-outcome.ts';
 import { landingLines, notLandedText } from '#views/landing-text.ts';
 
 const RESULT = 'raft/r1/result';
@@ -12,7 +19,7 @@ const URL = 'https://example.test/pull/1';
 const MERGE_REQUEST = 'https://example.test/a/-/merge_requests/1';
 const AS_PULL_REQUEST = { target: { pullRequest: { base: 'main' } }, follow: FOLLOW };
 const CONFLICT = { kind: 'conflict', into: 'main', target: COMMIT, files: ['a.txt'] } as const;
-const MISMATCHED = { kind: 'mismatched', step: 'branch', mismatch: CONFLICT, merge: 'MERGE' } as const;
+const MISMATCHED = { kind: 'mismatched', operation: 'branch', mismatch: CONFLICT, merge: 'MERGE' } as const;
 const CONFLICTS = `${MERGED}, but main was not updated: its new commits conflict with the result in a.txt`;
 const TO_MERGE = 'to merge the result: MERGE';
 const DISK_FULL = { kind: 'error', reason: 'disk full' } as const;
@@ -29,13 +36,13 @@ const BASE_CHOICES = [
   `to land it with these commits: ${LAND} --into main --with-base`,
 ];
 
-function outcomeOf(given: (Delivery | Finding) & Partial<LandingFacts>): LandingOutcome {
+function outcomeOf(given: (Delivery | Observation) & Partial<LandingFacts>): LandingOutcome {
   const tally = { merged: 2, reverted: 0, total: 3 };
   const run = { id: 'r1', into: 'main' };
   return { by: 'host', run, result: RESULT, target: { into: 'main' }, follow: undefined, notices: [], tally, ...given };
 }
 
-const blocked = (refusal: Refusal) => ({ kind: 'blocked', step: 'branch', refusal }) as const;
+const blocked = (refusal: Refusal) => ({ kind: 'blocked', operation: 'branch', refusal }) as const;
 const recorded = (record: object | null) =>
   ({ kind: 'recorded', record: record as never, hasEnded: true, isFollowed: false }) as const;
 
@@ -72,7 +79,7 @@ test.each<{ why: string; outcome: Parameters<typeof outcomeOf>[0]; lines: readon
   },
   {
     why: 'a failure on GitLab has no address yet',
-    outcome: { ...blocked(DISK_FULL), step: 'open', target: { pullRequest: { forge: 'gitlab', base: 'main' } } },
+    outcome: { ...blocked(DISK_FULL), operation: 'open', target: { pullRequest: { forge: 'gitlab', base: 'main' } } },
     lines: [MERGED, 'failed to open a merge request: disk full', `to try again: ${LAND} --pr --into main`],
   },
   {
@@ -82,17 +89,17 @@ test.each<{ why: string; outcome: Parameters<typeof outcomeOf>[0]; lines: readon
   },
   {
     why: 'the advice for a new pull request keeps following',
-    outcome: { ...blocked(DISK_FULL), step: 'open', ...AS_PULL_REQUEST },
+    outcome: { ...blocked(DISK_FULL), operation: 'open', ...AS_PULL_REQUEST },
     lines: [MERGED, 'failed to open a pull request: disk full', `to try again: ${LAND} --pr --into main && ${FOLLOW}`],
   },
   {
     why: 'an addition to a pull request needs no flags',
-    outcome: { ...blocked(DISK_FULL), step: 'add', target: { pullRequest: { base: 'main', branch: 'topic' } } },
+    outcome: { ...blocked(DISK_FULL), operation: 'add', target: { pullRequest: { base: 'main', branch: 'topic' } } },
     lines: [MERGED, 'failed to update the pull request: disk full', `to try again: ${LAND}`],
   },
   {
     why: 'an interrupted push keeps its error, and a user repeats the command',
-    outcome: { ...blocked({ kind: 'interrupted', reason: 'push was stopped' }), step: 'push', by: 'user' },
+    outcome: { ...blocked({ kind: 'interrupted', reason: 'push was stopped' }), operation: 'push', by: 'user' },
     lines: [MERGED, 'push was stopped', `to continue: ${LAND}`],
   },
   {
