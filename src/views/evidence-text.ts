@@ -175,13 +175,20 @@ export function testsText(tests: TestCounts | undefined, before: TestCounts | un
 }
 
 /** `12 passed, 1 skipped`, `1 package passed` or `12 tests and 2 packages passed`. `named`: `12 tests passed`. */
-export function countsText({ failed, packages = 0, passed, skipped }: TestCounts, unit?: 'named'): string {
-  const units = Object.entries({ test: passed - packages, package: packages })
-    .filter(([, count]) => count > 0)
-    .map(([noun, count]) => counted(count, noun));
-  const others = Object.entries({ failed, skipped }).filter(([, count]) => count > 0);
-  const subject = packages === 0 && unit === undefined ? passed : units.join(' and ') || 'no tests';
-  return [`${subject} passed`, ...others.map(([name, count]) => `${count} ${name}`)].join(', ');
+export function countsText(tests: TestCounts, unit?: 'named'): string {
+  const subject = !tests.packages && unit === undefined ? tests.passed : countPassed(tests);
+  return [`${subject} passed`, ...countUnpassed(tests)].join(', ');
+}
+
+/** `12 tests`, `12 tests and 2 packages` or `no tests`. */
+export function countPassed({ packages = 0, passed }: TestCounts): string {
+  const units = Object.entries({ test: passed - packages, package: packages }).filter(([, count]) => count > 0);
+  return units.map(([noun, count]) => counted(count, noun)).join(' and ') || 'no tests';
+}
+
+/** `2 failed` and `1 skipped`, for the counts that are not zero. */
+export function countUnpassed({ failed, skipped }: TestCounts): readonly string[] {
+  return Object.entries({ failed, skipped }).flatMap(([name, count]) => (count > 0 ? `${count} ${name}` : []));
 }
 
 function earlierLine(

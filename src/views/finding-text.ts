@@ -1,6 +1,6 @@
 /** How all surfaces word, group and order findings. */
 
-import { counted } from '#base/values/text.ts';
+import { counted, joinWithAnd } from '#base/values/text.ts';
 import { bySeverity, type Finding, isGap, isOpenFinding, type Witness } from '#domain/findings/finding.ts';
 
 const KIND_NOUNS: Readonly<Record<Finding['kind'] | 'gap', string>> = {
@@ -83,9 +83,8 @@ export function witnessName({ role, task }: Witness): string {
 
 /** The number of findings of each kind, such as `1 regression and 2 defects`. Empty if there are none. */
 export function countKinds(findings: readonly Finding[]): string {
-  return Object.entries(KIND_NOUNS)
+  const counts = Object.entries(KIND_NOUNS)
     .map(([kind, noun]) => [findings.filter((one) => shownKind(one) === kind).length, noun] as const)
-    .flatMap(([count, noun]) => (count === 0 ? [] : counted(count, noun)))
-    .join(', ')
-    .replace(/, (?!.*,)/, ' and ');
+    .flatMap(([count, noun]) => (count === 0 ? [] : counted(count, noun)));
+  return joinWithAnd(counts);
 }

@@ -41,22 +41,32 @@ type Failed = OutcomeOf<'blocked' | 'mismatched'>;
 /** Why a landing has failed, followed by one line for each choice that the user has. */
 type Explanation = readonly [reason: string, ...advice: string[]];
 
+type Form = 'long' | 'short';
+
+/** A line that is the same in both forms, or its two texts. It has no `short` one if a closing message already says it all. */
+type Line = string | Readonly<{ long: string; short?: string }>;
+
 /** The command that lands a run. */
 export function landCommand(runId: string, { into, pr }: LandFlags = {}): string {
   return `raft-manager land ${runId}${pr ? ' --pr' : ''}${into === undefined ? '' : ` --into ${shellWord(into)}`}`;
 }
 
-/** The lines of a report. The notices come first, so that the advice is last. */
-export function landingLines(outcome: LandingOutcome): string[] {
+/** The lines of a report, or the `short` ones of a closing message. The notices come first, so that the advice is last. */
+export function landingLines(outcome: LandingOutcome, form: Form = 'long'): string[] {
   const { by, follow, kind, notices } = outcome;
   const toFollow = by === 'user' && kind === 'proposed' && follow !== undefined ? [`to follow it: ${follow}`] : [];
   const before = [...reconciledLines(outcome), ...notices, ...earlyLandingLines(outcome)];
-  return [...before, ...outcomeLines(outcome), ...lateSetupLines(outcome), ...toFollow];
+  return [...before, ...outcomeLines(outcome, form), ...lateSetupLines(outcome), ...toFollow];
 }
 
 /** The message of the error with which `land` fails. Unlike a report, it starts with the outcome. */
 export function notLandedText(outcome: LandingOutcome): string {
-  const lines = [...reconciledLines(outcome), ...outcomeLines(outcome), ...lateSetupLines(outcome), ...outcome.notices];
+  const lines = [
+    ...reconciledLines(outcome),
+    ...outcomeLines(outcome, 'long'),
+    ...lateSetupLines(outcome),
+    ...outcome.notices,
+  ];
   // The error code follows the last line, which must therefore not be a command to copy.
   if (['blocked', 'mismatched', 'proposed'].includes(outcome.kind)) lines.push(`the work stays on ${outcome.result}`);
   return `run ${outcome.run.id} did not land: ${lines.join('\n')}`;
@@ -105,25 +115,27 @@ function lateSetupLines(outcome: LandingOutcome): readonly string[] {
   return outcome.kind === 'landed' && outcome.setup !== undefined ? [] : setupLines(outcome.reconciled ?? null);
 }
 
-function outcomeLines(outcome: LandingOutcome): readonly string[] {
+function outcomeLines(outcome: LandingOutcome, form: Form): readonly string[] {
+  return describeOutcome(outcome).flatMap((line) => (typeof line === 'string' ? line : (line[form] ?? [])));
+}
+
+function describeOutcome(outcome: LandingOutcome): readonly Line[] {
   const { result } = outcome;
   switch (outcome.kind) {
     case 'landed':
-      return [
-        `${mergedText(outcome.tally, outcome.into)}${outcome.earlyHead ? REST_FOLLOWS : ''}`,
-        ...setupLines(outcome),
-      ];
+      return [mergedLine(outcome.tally, outcome.into, outcome.earlyHead ? REST_FOLLOWS : ''), ...setupLines(outcome)];
     case 'proposed':
-      return outcome.items ? itemProposalLines(outcome) : [mergedText(outcome.tally, result), proposedText(outcome)];
+      return outcome.items ? itemProposalLines(outcome) : [mergedLine(outcome.tally, result), proposedLine(outcome)];
     case 'blocked':
     case 'mismatched': {
-      const [merged, error] = [mergedText(outcome.tally, result), landingError(outcome)];
+      const error = landingError(outcome);
       const [, ...advice] = explain(outcome);
-      return outcome.operation === 'branch' ? [`${merged}, but ${error}`, ...advice] : [merged, error, ...advice];
+      if (outcome.operation === 'branch') return [mergedLine(outcome.tally, result, `, but ${error}`), ...advice];
+      return [mergedLine(outcome.tally, result), error, ...advice];
     }
     case 'kept':
       return [
-        mergedText(outcome.tally, result),
+        mergedLine(outcome.tally, result),
         ...(outcome.isComplete
           ? [`to land it on the current branch and clean up: ${landCommand(outcome.run.id)}`]
           : []),
@@ -158,11 +170,11 @@ export function itemProposalError({ items }: OutcomeOf<'proposed'>): string | un
   return items?.failures.length ? ['some work was not proposed:', ...items.failures].join('\n  ') : undefined;
 }
 
-function itemProposalLines(outcome: OutcomeOf<'proposed'>): readonly string[] {
-  const lines = (outcome.items?.changes ?? []).map(
-    ({ change, items, url }) =>
-      `${change} pull request ${url} for ${items.join(', ') || 'work that belongs to no item'}`,
-  );
+function itemProposalLines(outcome: OutcomeOf<'proposed'>): readonly Line[] {
+  const lines = (outcome.items?.changes ?? []).map(({ change, items, url }): Line => {
+    const text = `${change} pull request ${url} for ${items.join(', ') || 'work that belongs to no item'}`;
+    return change === 'opened' && items.length > 0 ? { long: text } : text;
+  });
   const error = itemProposalError(outcome);
   if (error === undefined) return lines.length === 0 ? ['no pull request needed a change'] : lines;
   const whole = outcome.isUnfinished
@@ -171,48 +183,42 @@ function itemProposalLines(outcome: OutcomeOf<'proposed'>): readonly string[] {
   return [...lines, error, `to try again: ${retryCommand(outcome)}`, ...whole];
 }
 
-function proposedText({ change, url }: OutcomeOf<'proposed'>): string {
+function proposedLine({ change, url }: OutcomeOf<'proposed'>): Line {
   if (change === 'merged') return `${requestName(url)} ${url} is merged, and has all the work`;
   const text = `${change} ${requestName(url)} ${url}`;
   if (change === 'found') return `${text} (its description is unchanged; reopen it if it is closed)`;
-  return change === 'updated' && isMergeRequest(url) ? `${text} (its description does not list the new work)` : text;
+  return change === 'updated' && isMergeRequest(url)
+    ? `${text} (its description does not list the new work)`
+    : { long: text };
 }
 
-/** The `lines` of a landing without its count of tasks and the address of its pull request, which a closing message has. */
-export function withoutTally(lines: readonly string[]): readonly string[] {
-  return lines
-    .filter(
-      (line) =>
-        !/^(?:merged \d+ of \d+ tasks[^:,]*|(?:opened|updated) \w+ request \S+|opened pull request \S+ for \S+(?:, \S+)*)$/.test(
-          line,
-        ),
-    )
-    .map((line) => line.replace(/^merged \d+ of \d+ tasks (?:\(\d+ reverted\) )?into/, 'the work is on'));
+/** The line that says on which branch the merged work is, followed by `rest`. A closing message has the count and the place. */
+function mergedLine({ merged, reverted, total }: Tally, branch: string, rest = ''): Line {
+  return {
+    long: `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}${rest}`,
+    ...(rest !== '' && { short: `the work is on ${branch}${rest}` }),
+  };
 }
 
-function mergedText({ merged, reverted, total }: Tally, branch: string): string {
-  return `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}`;
-}
-
-function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly string[] {
+function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly Line[] {
   const { backlog, hasOpenRepair, isCancelled, result, run, tally, target } = outcome;
   if (backlog?.hasWorkToLand === false) return ['nothing was merged since'];
   const missed = target.pullRequest
     ? `no ${requestName(target.pullRequest)} was opened or updated`
     : `${target.into} was not updated`;
-  const fact = `${mergedText(tally, result)}, but ${missed}`;
+  const fact = (cause: string): Line => mergedLine(tally, result, `, but ${missed}: ${cause}`);
   const land = withFollowing(outcome, landCommand(run.id));
   const work = `the merged work${hasOpenRepair ? ', with a repair that has not passed a goal check' : ''}`;
-  if (isCancelled) return [`${fact}: the run was cancelled`, `to land ${work}: ${land}`];
+  if (isCancelled) return [fact('the run was cancelled'), `to land ${work}: ${land}`];
   const advice = `to land only ${work}: raft-manager runs cancel ${run.id} && ${land}`;
   const when =
     backlog === undefined ? 'the run lands when it finishes' : 'what is finished lands when the run continues';
-  return [`${fact}: ${backlog?.doubt ?? when}`, advice];
+  return [fact(backlog?.doubt ?? when), advice];
 }
 
-function recordedLines(outcome: OutcomeOf<'recorded'>): readonly string[] {
+function recordedLines(outcome: OutcomeOf<'recorded'>): readonly Line[] {
   const { error, into, machine, pullRequest } = outcome.record ?? {};
-  if (pullRequest != null) return [`opened ${requestName(pullRequest)} ${pullRequest}`];
+  if (pullRequest != null) return [{ long: `opened ${requestName(pullRequest)} ${pullRequest}` }];
   if (into != null) return [`merged into ${into} on ${machine}`];
   const advice = outcome.hasEnded ? [`to land it as it is: ${storedCommand(outcome)}`] : [];
   return [error ?? `the merged work is on ${outcome.result}`, ...advice];

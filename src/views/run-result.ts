@@ -1,7 +1,7 @@
 /** What the surfaces say about the result of a run. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { counted, listText } from '#base/values/text.ts';
+import { counted, joinWithAnd, listText } from '#base/values/text.ts';
 import { type GoalJson, ROLES } from '#domain/goal/goal.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import { allCompleted } from '#domain/run/completion.ts';
@@ -91,7 +91,7 @@ export function workCountsOf({ counts, workCounts }: Pick<RunJson, 'counts' | 'w
 export function uncountedText(tasks: readonly TaskJson[]): string {
   const roles = ROLES.filter((name) => tasks.some(({ role }) => role === name));
   const names = [...roles, ...(tasks.some(({ takesOut }) => takesOut) ? ['removal of items'] : [])];
-  return names.length === 0 ? '' : `, not counting the ${names.join(', the ').replace(/, (?!.*,)/, ' and ')}`;
+  return names.length === 0 ? '' : `, not counting ${joinWithAnd(names.map((name) => `the ${name}`))}`;
 }
 
 export function countReverted(tasks: readonly TaskJson[]): number {

@@ -31,6 +31,11 @@ export function listText(items: readonly string[], limit: number, separator = ',
   return items.slice(0, limit).join(separator) + (items.length > limit ? ` and ${items.length - limit} more` : '');
 }
 
+/** `a, b and c` */
+export function joinWithAnd(items: readonly string[]): string {
+  return [items.slice(0, -1).join(', '), ...items.slice(-1)].filter(Boolean).join(' and ');
+}
+
 /** The first `limit` items, followed by one such as `and 2 more` if there are others. */
 export function firstItems(items: readonly string[], limit: number): readonly string[] {
   return items.length > limit ? [...items.slice(0, limit), `and ${items.length - limit} more`] : items;

@@ -131,6 +131,7 @@ export function reportJson(report: RunReport): unknown {
     housekeeping: _housekeeping,
     lines: _lines,
     noticeCount: _notices,
+    shortLines: _shortLines,
     record,
     ...result
   }: Partial<Landing> = landing ?? {};

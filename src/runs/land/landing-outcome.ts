@@ -29,6 +29,8 @@ export interface Landing {
   readonly archived?: readonly TaskArchive[];
   /** A description of the outcome, with the command to run next. */
   readonly lines: readonly string[];
+  /** `lines` without what the closing message of a backlog says: the count of tasks, and the address of a pull request. */
+  readonly shortLines: readonly string[];
   /** How many of `lines` are notices, which precede the outcome. Absent: none. */
   readonly noticeCount?: number;
   /** The notices about remaining archives and branches, which `lines` has too. Absent if there are none. */
@@ -102,6 +104,7 @@ export function landingOf(outcome: LandingOutcome): Landing {
       record,
     }),
     lines: landingLines(outcome),
+    shortLines: landingLines(outcome, 'short'),
     ...(notices.length > 0 && { noticeCount: notices.length }),
   };
 }

@@ -5,7 +5,7 @@ import type { GoalJson } from '#domain/goal/goal.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { isInResult } from '#domain/task/user-messages.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
-import { commandText, countsText, isUnverified } from '../evidence-text.ts';
+import { commandText, countPassed, countUnpassed, isUnverified } from '../evidence-text.ts';
 import { isClaimed } from '../item-report.ts';
 import type { Markup } from '../markup.ts';
 import type { ReportedTask } from '../report-row.ts';
@@ -82,6 +82,6 @@ function listVerifications(tasks: readonly ReportedTask[], markup: Markup): read
 function describeCounts({ after, before }: VerifiedGroup): string {
   if (after === undefined) return ', by its exit code';
   const growth = before === undefined || after.packages !== undefined ? 0 : after.passed - before.passed;
-  const change = growth === 0 ? '' : `, ${Math.abs(growth)} ${growth > 0 ? 'more' : 'fewer'} than before`;
-  return `: ${countsText(after, 'named').replace(' passed', change)}`;
+  const change = growth === 0 ? [] : [`${Math.abs(growth)} ${growth > 0 ? 'more' : 'fewer'} than before`];
+  return `: ${[countPassed(after), ...change, ...countUnpassed(after)].join(', ')}`;
 }

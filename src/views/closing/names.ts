@@ -1,6 +1,7 @@
 /** How the closing message names items: as their issues on GitHub, and otherwise by their ids. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
+import { joinWithAnd } from '#base/values/text.ts';
 import { type ItemJson, replaceWords } from '#domain/item/item.ts';
 import type { Markup } from '../markup.ts';
 
@@ -14,8 +15,7 @@ export function plainItemName({ id, source }: Named): string {
 
 /** `#11, #12 and #13`, with references if the markup has them. */
 export function nameItems(items: readonly Named[], markup: Markup): string {
-  const names = items.map((item) => markup.issue(item.source) ?? markup.text(plainItemName(item)));
-  return [names.slice(0, -1).join(', '), ...names.slice(-1)].filter(Boolean).join(' and ');
+  return joinWithAnd(items.map((item) => markup.issue(item.source) ?? markup.text(plainItemName(item))));
 }
 
 /** The words of an agent, with the names of `items` in place of their ids. */

@@ -82,6 +82,7 @@ export function nightRun(taskCount: number, counts = FINDINGS): RunReport {
       result: 'raft/plan/result',
       into: 'main',
       lines: [`merged ${taskCount} of ${taskCount} tasks into main`],
+      shortLines: [],
     },
   };
 }

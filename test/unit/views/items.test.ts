@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
+import { factsOf, landingOf } from '#runs/land/landing-outcome.ts';
 import { withLaterItems } from '#runs/read/later-items.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { goalView } from '#surfaces/mcp/goal-view.ts';
@@ -26,8 +27,12 @@ const closedBy = ({ goal, tasks }) => bodyOf({ goal, tasks, verify: [] }, 'acme/
 test('a summary has one line for housekeeping, and none that counts tasks', () => {
   const log = checked();
   const housekeeping = ['archived 3 files', 'run r keeps its branches', 'to delete them: …'];
-  const lines = [...housekeeping, 'merged 1 of 1 tasks into raft/r/result, but main was not updated: it is locked'];
-  const report = { durationMs: 0, landing: { lines, housekeeping }, run: log.run('r'), tasks: log.tasks };
+  const landing = landingOf({
+    ...factsOf('host', log.run('r'), { into: 'main' }),
+    ...{ kind: 'blocked', operation: 'branch', refusal: { kind: 'error', reason: 'it is locked' } },
+    ...{ housekeeping, notices: housekeeping, tally: { merged: 1, reverted: 0, total: 1 } },
+  });
+  const report = { durationMs: 0, landing, run: log.run('r'), tasks: log.tasks };
   const summary = reportLines(report, { columns: 120, command: 'raft-manager', rows: 40 });
   expect(summary.filter((line) => /archived|branches|locked|tasks/.test(line))).toEqual([
     'branches are kept in case you need them; see "raft-manager worktrees"',

@@ -17,7 +17,6 @@ import { commandText } from '#views/evidence-text.ts';
 import { closingLines } from '#views/fixed-issues.ts';
 import { goalTitle, isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
-import { withoutTally } from '#views/landing-text.ts';
 import { currentNotices } from '#views/queue-text.ts';
 import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
 import { earlyLandingText, isWorkDone, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
@@ -125,11 +124,11 @@ function backlogHead({ run, tasks }: StoppedRun, message: ClosingMessage, option
 /** The warnings and the advice of the landing of a backlog. Its lines on archives and branches become one. */
 function listWarnings(report: StoppedRun, command: string): readonly string[] {
   const { landing, run, tasks } = report;
-  const { archived = [], housekeeping = [], lines = [] } = landing ?? {};
+  const { archived = [], housekeeping = [], shortLines: lines = [] } = landing ?? {};
   const kept = `${archived.length > 0 ? 'ignored files that agents wrote' : 'branches'} are kept in case you need them; see "${command} worktrees"`;
   const merged = housekeeping.length < 2 ? lines : [kept, ...lines.filter((line) => !housekeeping.includes(line))];
   const watched = [...baseFailureLines(run), ...[revertedText(run) ?? []].flat(), ...setupLines(run.result)];
-  return [...(landing === undefined ? watched : withoutTally(merged)).flatMap(plainLines), ...closingLines(run, tasks)];
+  return [...(landing === undefined ? watched : merged).flatMap(plainLines), ...closingLines(run, tasks)];
 }
 
 /**
@@ -174,7 +173,10 @@ function reserveLines({ budget: { exhausted, reserve } }: RunJson): readonly str
 function deliveryLines({ landing, run }: StoppedRun, { notes }: Detail): readonly string[] {
   const result = resultText(run);
   if (landing === undefined)
-    return [...[...baseFailureLines(run), ...(result === '-' ? [] : [result])].map(plain), ...setupLines(run.result)];
+    return [
+      ...[...baseFailureLines(run), ...(result === undefined ? [] : [result])].map(plain),
+      ...setupLines(run.result),
+    ];
   const notices = run.queue == null ? [] : currentNotices(run.queue);
   const omitted = landing.lines.filter((line) => notices.includes(line)).slice(0, -notes || undefined);
   if (omitted.length < 2) return landing.lines.flatMap(plainLines);

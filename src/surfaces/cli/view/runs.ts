@@ -76,7 +76,7 @@ export function runTable(runs: readonly RunJson[], { now, ...options }: Omit<Run
     { title: 'DONE', value: (run) => `${workCountsOf(run).completed}/${totalOf(workCountsOf(run))}`, align: 'right' },
     { title: 'COST', value: wholeCostCell, align: 'right' },
     { title: 'AGE', value: ({ createdAt }) => durationText(Math.max(1_000, now - createdAt)), align: 'right' },
-    { title: 'RESULT', value: (run) => joinFacts(earlyLandingText(run), run.reason ?? resultCell(run)), least },
+    { title: 'RESULT', value: (run) => joinFacts(earlyLandingText(run), run.reason ?? resultCell(run)) ?? '-', least },
   ];
   const { columns = Number.POSITIVE_INFINITY } = options;
   const titles = runs.map(({ goal }) => goal?.title);
@@ -98,7 +98,7 @@ function wholeCostCell(run: RunJson): string {
 }
 
 /** The reverts come first, because the column is cut at its end. */
-function resultCell(run: RunJson): string {
+function resultCell(run: RunJson): string | undefined {
   const { reverted, revertedTasks } = run;
   const result = reverted === undefined ? resultAndGoal(run) : deliveryText(run);
   if (run.pendingReverts?.length) return joinFacts('a revert is pending', result);
@@ -106,10 +106,10 @@ function resultCell(run: RunJson): string {
   const items = revertedTasks.filter(({ partOf }) => partOf !== undefined).length;
   const counts = Object.entries({ task: revertedTasks.length - items, item: items }).filter(([, count]) => count > 0);
   const text = `${counts.map(([noun, count]) => counted(count, noun)).join(' and ')} ${reverted?.isDelivered === false ? 'being reverted' : 'reverted'}`;
-  return result === '-' ? text : `${text}; ${result}`;
+  return joinFacts(text, result);
 }
 
-function resultAndGoal(run: RunJson): string {
+function resultAndGoal(run: RunJson): string | undefined {
   const { goal, state } = run;
   const result = deliveryText(run);
   if (goal?.isInRepair) return 'goal in repair';
@@ -119,19 +119,19 @@ function resultAndGoal(run: RunJson): string {
     goal.items === undefined || !(standing.mayLand || goal.isUndone)
       ? `goal ${standing.is}`
       : `${countItems(goal.items)}${goal.items.some(isClaimed) ? ' (claimed)' : ''}`;
-  return `${verdict}${result === '-' ? '' : `, ${result}`}`;
+  return `${verdict}${result === undefined ? '' : `, ${result}`}`;
 }
 
-/** Where the result is, and what was reverted; `-` if there is nothing to say yet. */
-export function resultText(run: RunJson): string {
+/** Where the result is, and what was reverted; undefined if there is nothing to say yet. */
+export function resultText(run: RunJson): string | undefined {
   return joinFacts(earlyLandingText(run), deliveryText(run), revertedText(run));
 }
 
-function joinFacts(...facts: readonly (string | undefined)[]): string {
-  return facts.filter((text = '-') => text !== '-').join('; ') || '-';
+function joinFacts(...facts: readonly (string | undefined)[]): string | undefined {
+  return facts.filter((text) => text !== undefined).join('; ') || undefined;
 }
 
-function deliveryText(run: RunJson): string {
+function deliveryText(run: RunJson): string | undefined {
   const { branch, follow, result, state } = run;
   const machine = otherMachine(result?.machine);
   if (result?.into != null) return `merged into ${result.into}${machine === undefined ? '' : ` on ${machine}`}`;
@@ -139,7 +139,7 @@ function deliveryText(run: RunJson): string {
   if (result?.pullRequest != null) return result.pullRequest;
   if (isResultEmpty(run)) return 'no changes';
   if (run.reverted?.isDelivered) return 'delivered with the revert';
-  if (branch === null || !hasEnded(state)) return '-';
+  if (branch === null || !hasEnded(state)) return undefined;
   return run.landedPart === undefined ? 'not landed' : 'the rest not landed';
 }
 
@@ -215,7 +215,7 @@ function factsOf(run: RunJson, tasks: RunHistory['tasks'], now: number): readonl
     ['branch', branch === null || base === null ? null : `${branch}, from ${base.slice(0, 12)}`],
     ['base', branch === null ? (base?.slice(0, 12) ?? null) : null],
     ['into', result?.into == null ? into : null],
-    ['result', outcome === '-' ? null : outcome],
+    ['result', outcome ?? null],
   ];
 }
 
