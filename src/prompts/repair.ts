@@ -19,6 +19,7 @@ import { verdictsIn } from '#domain/goal/status.ts';
 import { verdictOf } from '#domain/goal/verdict.ts';
 import { collectItems, readFollowUp } from '#domain/item/collect.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState } from '#domain/item/item-state.ts';
 import { listRelatedItems } from '#domain/item/related.ts';
 import type { TaskRecord } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
@@ -181,12 +182,13 @@ function describeCriterion(
   }: { readonly item: ItemJson | undefined; readonly repairable: readonly string[]; readonly subject: TaskRecord },
 ): string {
   const { evidence, id, status, text } = verdict;
-  if (item?.state === 'reverted') return `${id} (reverted by the user): ${text}`;
-  if (item?.delivery === 'landed') return `${id} (landed): ${text}`;
+  const { delivery = 'with-run', is } = item === undefined ? {} : itemState(item);
+  if (is === 'reverted') return `${id} (reverted by the user): ${text}`;
+  if (delivery === 'landed') return `${id} (landed): ${text}`;
   const isStuck = item !== undefined && status !== 'met' && !repairable.includes(id);
-  if (isStuck || (item?.delivery !== undefined && (isCheck(subject) || item.state !== 'pending')))
+  if (isStuck || (delivery !== 'with-run' && (isCheck(subject) || is !== 'pending')))
     return `${id} (skipped, so plan nothing that builds it): ${text}`;
-  if (status === 'unchecked') return `${id}${item?.state === 'open' ? ' (open)' : ''}: ${text}`;
+  if (status === 'unchecked') return `${id}${is === 'open' ? ' (open)' : ''}: ${text}`;
   return `${id} (${verdictWord(verdict)}): ${text}${status === 'met' ? '' : `\nEvidence: ${evidence}`}`;
 }
 

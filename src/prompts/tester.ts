@@ -8,6 +8,7 @@ import { verdictWord } from '#domain/goal/goal.ts';
 import { unbuiltCriteria } from '#domain/goal/verdict.ts';
 import { readFollowUp } from '#domain/item/collect.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState, landsWithRun } from '#domain/item/item-state.ts';
 import { listRelatedItems } from '#domain/item/related.ts';
 import { markReverted } from '#domain/task/reverts.ts';
 import type { TaskRecord } from '#domain/task/task.ts';
@@ -140,7 +141,7 @@ export function testerMessage(brief: TesterBrief): string {
 /** The ids of the items whose text a tester needs. It looks for remains of those that were taken out. Undefined without items. */
 function listQuotedItems({ criteria, findings, items, tasks }: TesterBrief): readonly string[] | undefined {
   if (items.length === 0) return undefined;
-  const own = [...criteria, ...items.filter(({ takenOutBy }) => takenOutBy !== undefined)].map(({ id }) => id);
+  const own = [...criteria, ...items.filter((item) => itemState(item).takenOutBy)].map(({ id }) => id);
   const wishes = criteria.filter(({ id }) => !items.some((item) => item.id === id)).map(({ text }) => text);
   const answers = items.flatMap((item) => (own.includes(item.id) && readFollowUp(item, tasks)) || []);
   return listRelatedItems(items, {
@@ -170,7 +171,7 @@ function unrunTestParagraphs({ unrunTests = [] }: TesterBrief): readonly string[
 
 /** The titles of the items that the result is to have and that the tester does not judge. Empty if there are none. */
 function otherItemParagraphs({ criteria, items }: TesterBrief): readonly string[] {
-  const others = items.filter(({ delivery, id }) => delivery === undefined && !criteria.some((one) => one.id === id));
+  const others = items.filter(landsWithRun).filter(({ id }) => !criteria.some((one) => one.id === id));
   if (others.length === 0) return [];
   const duty =
     'These items have criteria that are judged elsewhere. Use their ids to say which one has caused a finding.';

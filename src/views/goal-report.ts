@@ -3,10 +3,11 @@
 import { oneLine, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { isPassing } from '#domain/goal/goal.ts';
+import { isClaimed } from '#domain/item/item-state.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { isInResult } from '#domain/task/user-messages.ts';
 import { countKinds } from './finding-text.ts';
-import { countItems, isClaimed } from './item-report.ts';
+import { countItems } from './item-report.ts';
 import { listResultFindings } from './removed-work.ts';
 import type { ReportedTask } from './report-row.ts';
 import { isCheckedEarlier } from './run-result.ts';

@@ -3,6 +3,7 @@
 import { applies } from '../commands/level-rules.ts';
 import { isRemovalRefused, listKeptCommits } from '../item/delivery.ts';
 import type { ItemJson } from '../item/item.ts';
+import { itemState } from '../item/item-state.ts';
 import { isFinal } from '../run/completion.ts';
 import { waitsForPerson } from '../task/decision.ts';
 import type { TaskJson } from '../task/task.ts';
@@ -19,7 +20,7 @@ type RunWithGoal = RestFacts & { readonly goal?: GoalJson | undefined };
 
 /** The items to take out now. Empty until the run is at rest. */
 export function listDueRemovals(run: RunWithGoal, tasks: readonly TaskJson[]): readonly ItemJson[] {
-  const items = run.goal?.items?.filter(({ delivery }) => delivery === 'to-take-out') ?? [];
+  const items = run.goal?.items?.filter((item) => itemState(item).delivery === 'to-take-out') ?? [];
   const others = tasks.filter((task) => !isCheck(task));
   return items.length > 0 && isAtRest(run, others) ? items : [];
 }
@@ -69,7 +70,7 @@ export function dueCheck(run: RunWithGoal, tasks: readonly TaskJson[], level?: n
 function isCheckInVain(goal: GoalJson, tasks: readonly TaskJson[], level: number | undefined): boolean {
   const { criteria, isUndone, items = [], unfinished } = goal;
   if (unfinished === undefined) return false;
-  if (items.some(({ delivery }) => delivery === 'to-take-out')) return true;
+  if (items.some((item) => itemState(item).delivery === 'to-take-out')) return true;
   const isEmpty = !hasWorkToLand(tasks) || (isUndone === true && applies('noCheckOfUndoneWork', { level }));
   return isEmpty && (!isFinal(tasks) || criteria.every(({ isExempt }) => isExempt));
 }

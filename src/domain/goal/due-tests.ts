@@ -1,6 +1,7 @@
 /** The earlier tests that tasks leave to the goal check. They belong to log level 15. */
 
 import type { ItemJson } from '../item/item.ts';
+import { itemState } from '../item/item-state.ts';
 import { type Change, putTask } from '../machine/change.ts';
 import { checkKey } from '../queue/check-key.ts';
 import { markReverted } from '../task/reverts.ts';
@@ -31,7 +32,7 @@ export function listDueTasks(tasks: readonly TaskJson[], items: readonly ItemJso
     const { isUnaccepted, outcome } = evidence?.earlierTests ?? {};
     if (!merged || (abandoned ?? isLanded ?? revertedBy) || !(outcome === 'deferred' || isUnaccepted)) return false;
     const own = items.filter(({ commits }) => commits?.some(({ task }) => task === bareId(id)));
-    return own.length === 0 || own.some(({ delivery }) => delivery !== 'skipped');
+    return own.length === 0 || own.some((item) => itemState(item).delivery !== 'skipped');
   });
 }
 

@@ -9,6 +9,7 @@ import { applies } from '../commands/level-rules.ts';
 import { collectFindings } from '../findings/collect.ts';
 import { type Finding, isDamage } from '../findings/finding.ts';
 import { collectItems } from '../item/collect.ts';
+import { hasState } from '../item/item-state.ts';
 import { extendChains } from '../machine/chain.ts';
 import { addNote, type Change, putQueue, putTask } from '../machine/change.ts';
 import { taskExhaustion } from '../machine/controls.ts';
@@ -170,7 +171,7 @@ export function withoutStuckItems(goal: RunGoal, tasks: readonly TaskRecord[]): 
     tasks.filter(({ abandoned, phase }) => phase.state !== 'completed' && !abandoned).map(({ id }) => bareId(id)),
   );
   const stuck = collectItems(goal, tasks.map(toJson)).filter(
-    (item) => item.state === 'reverted' || item.tasks.some((id) => left.has(id)),
+    (item) => hasState(item, 'reverted') || item.tasks.some((id) => left.has(id)),
   );
   return { ...goal, criteria: goal.criteria.filter(({ id }) => !stuck.some((item) => item.id === id)) };
 }

@@ -3,6 +3,7 @@
 import { collectItems } from '../item/collect.ts';
 import { isInHistory } from '../item/division.ts';
 import type { ItemJson } from '../item/item.ts';
+import { landsWithRun } from '../item/item-state.ts';
 import { canProgress, hasActiveTask, isFinal } from '../run/completion.ts';
 import { markReverted } from '../task/reverts.ts';
 import type { TaskJson } from '../task/task.ts';
@@ -40,7 +41,7 @@ export function narrowGoal(goal: RunGoal, tasks: readonly TaskJson[]): RunGoal {
   return { ...goal, criteria: goal.criteria.filter(({ id }) => !exempt.has(id)) };
 }
 
-/** The ids of the items that have a `delivery`, and of the other criteria none of whose tasks has work in the result. */
+/** The ids of the items that do not land with the run, and of the other criteria none of whose tasks has work in the result. */
 export function listExemptCriteria(
   { criteria, unfinished }: RunGoal,
   { items = [], tasks }: { readonly items?: readonly ItemJson[] | undefined; readonly tasks: readonly TaskJson[] },
@@ -53,5 +54,6 @@ export function listExemptCriteria(
   const unbuilt = criteria.filter(
     ({ coveredBy, item }) => !item && coveredBy?.length && coveredBy.every((id) => names.has(id)),
   );
-  return new Set([...items.filter(({ delivery }) => delivery !== undefined), ...unbuilt].map(({ id }) => id));
+  const apart = items.filter((item) => !landsWithRun(item));
+  return new Set([...apart, ...unbuilt].map(({ id }) => id));
 }

@@ -1,6 +1,6 @@
 /** The standing of a goal: whether the result of its run may land, and why not. */
 
-import type { ItemJson } from '../item/item.ts';
+import { hasState, type ItemState, isUnmet, itemState } from '../item/item-state.ts';
 import { type GoalJson, isPassing } from './goal.ts';
 
 /** What follows from the verdicts on a goal. The landing, the exit code and the views decide by it. */
@@ -20,7 +20,7 @@ type Verdict =
 /** The standing of `goal`. A run without one stands as one without a tester. */
 export function goalStanding(goal: GoalJson | undefined): GoalStanding {
   const verdict = goal === undefined ? ({ is: 'off', mayLand: true } as const) : verdictOn(goal);
-  const lacksItem = goal?.items?.some(({ state }) => state === 'open' || state === 'unmet') === true;
+  const lacksItem = goal?.items?.some((item) => hasState(item, 'open') || isUnmet(item)) === true;
   return { ...verdict, isReached: verdict.is === 'accepted' || (verdict.mayLand && !lacksItem) };
 }
 
@@ -36,7 +36,8 @@ function verdictOn(goal: GoalJson): Verdict {
 
 /** Whether the result has work on an item that must not land with `unfinished: skip`. Without a tester, the claims decide. */
 function hasUnfinishedWork({ items = [], status, unfinished }: GoalJson): boolean {
-  const isClaimedUnfinished = ({ delivery, state }: ItemJson): boolean =>
-    status === 'off' && delivery === undefined && ['unmet', 'pending', 'reverted'].includes(state);
-  return unfinished !== undefined && items.some((item) => item.delivery === 'to-take-out' || isClaimedUnfinished(item));
+  const isUnfinished = ({ delivery, is }: ItemState): boolean =>
+    delivery === 'to-take-out' ||
+    (status === 'off' && delivery === 'with-run' && (is === 'unmet' || is === 'pending' || is === 'reverted'));
+  return unfinished !== undefined && items.map(itemState).some(isUnfinished);
 }

@@ -7,6 +7,7 @@ import { collectFindings } from '../findings/collect.ts';
 import { collectItems, findLatestVerdict, isAnswerAfter } from '../item/collect.ts';
 import { isAllUndone } from '../item/folds.ts';
 import type { ItemJson } from '../item/item.ts';
+import { hasState, isClaimed, itemState } from '../item/item-state.ts';
 import { markReverted } from '../task/reverts.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
 import { bareId, qualifiedId } from '../task/task-id.ts';
@@ -130,7 +131,7 @@ function withProofs(items: readonly ItemJson[], all: readonly TaskJson[]): reado
   const proofs = all.flatMap(({ abandoned, result }) => (!abandoned && result?.check?.proofs) || []);
   const latest = new Map(proofs.map(({ item, ...proof }) => [item, proof]));
   return items.map((item) => {
-    const tests = item.state === 'done' && item.evidence !== undefined ? latest.get(item.id) : undefined;
+    const tests = hasState(item, 'done') && !isClaimed(item) ? latest.get(item.id) : undefined;
     return tests === undefined ? item : { ...item, tests };
   });
 }
@@ -140,7 +141,8 @@ function exemptVerdict(
   { id, text }: Criterion,
   { all, items }: { readonly all: readonly TaskJson[]; readonly items: readonly ItemJson[] },
 ): GoalJson['criteria'][number] {
-  const hasVerdict = items.some((item) => item.id === id && item.evidence !== undefined && item.state !== 'reverted');
+  const states = items.filter((item) => item.id === id).map(itemState);
+  const hasVerdict = states.some(({ evidence, is }) => evidence !== undefined && is !== 'reverted');
   const kept = hasVerdict ? findLatestVerdict({ id, text }, { all, tasks: [] }) : undefined;
   return { ...(kept ?? { id, text, status: 'unchecked', evidence: '' }), isExempt: true };
 }

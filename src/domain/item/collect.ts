@@ -228,9 +228,10 @@ export function withRevertedItems(
     if (own.is === 'done' && item.commits === undefined && item.needs?.some((one) => isUndone(one.item)))
       return asGone(item);
     if (own.is !== 'duplicate') return item;
-    const { delivery, state = 'unmet' } = findOriginal(item, marked) ?? {};
+    const original = findOriginal(item, marked);
+    const [state, delivery] = [original?.state ?? 'unmet', original && itemState(original).delivery];
     if (state === 'done' || state === 'no-change') return item;
-    const isSkipped = item.commits === undefined && delivery !== undefined && delivery !== 'landed';
+    const isSkipped = item.commits === undefined && (delivery === 'skipped' || delivery === 'to-take-out');
     const reason = `It is a duplicate of ${item.of}, which is ${state}.`;
     return withState({ ...item, reason }, deriveState(state, isSkipped ? { ...own, delivery: 'skipped' } : own));
   });

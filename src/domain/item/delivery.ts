@@ -134,7 +134,7 @@ export function undoesMergedWork(
   { isLanded, merged, revertedBy, takesOut }: TaskJson,
   items: readonly ItemJson[] = [],
 ): boolean {
-  const isMerged = items.some(({ delivery, id }) => delivery === 'landed' && takesOut?.includes(id));
+  const isMerged = items.some((item) => itemState(item).delivery === 'landed' && takesOut?.includes(item.id));
   return isMerged && merged && !isLanded && revertedBy === undefined;
 }
 

@@ -7,6 +7,7 @@ import { bareId } from '../task/task-id.ts';
 import { listKeptCommits } from './delivery.ts';
 import type { MergedPart } from './division.ts';
 import type { ItemJson } from './item.ts';
+import { itemState } from './item-state.ts';
 import { isGroundwork } from './needs.ts';
 
 /** A commit of the result. `items` are those whose work it has, without any that were taken out or reverted. */
@@ -107,7 +108,7 @@ function listUndoneBy(removal: TaskJson, { items, tasks }: BacklogWork): readonl
   }
   // An item that needs a removed one goes with it, and its own removal then finds nothing to do.
   const isIdle = (name: string | undefined): boolean => tasks.some(({ id, merged }) => bareId(id) === name && !merged);
-  const ids = [...removal.takesOut, ...items.flatMap(({ id, takenOutBy }) => (isIdle(takenOutBy) ? id : []))];
+  const ids = [...removal.takesOut, ...items.flatMap((item) => (isIdle(itemState(item).takenOutBy) ? item.id : []))];
   const isOnlyFor = (part: MergedPart): boolean => part.items.length > 0 && part.items.every((id) => ids.includes(id));
   return earlier
     .filter(({ isLanded }) => !isLanded)

@@ -9,7 +9,7 @@ import { listMergedCommits } from './division.ts';
 import { isFixedItem, whyNotFixed } from './fixed.ts';
 import type { IssueMark } from './issue-mark.ts';
 import type { ItemJson } from './item.ts';
-import { needsNoWork } from './item.ts';
+import { itemState } from './item-state.ts';
 import { findProposedCommit } from './pulls.ts';
 
 /** How an attempt has ended. `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
@@ -105,14 +105,10 @@ type Work = Pick<
 };
 
 function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
-  const { commits = [], delivery, evidence, needs = [], of, pullRequest, reason, state } = item;
+  const { commits = [], needs = [], of, pullRequest, reason } = item;
+  const { delivery, evidence } = itemState(item);
   const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
-  const outcome = findOutcome(item, run, tasks);
-  const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
-  const isHeld =
-    state === 'unmet'
-      ? delivery !== 'skipped' && tasks.some(isKept)
-      : state !== 'reverted' && !(needsNoWork(state) && isConfirmed);
+  const { isHeld, outcome } = findOutcome(item, run, tasks);
   const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
   // Without a commit of its own, the item is gone when those that do its work are.
   const kept = item.commits === undefined ? needs.filter((one) => one.item) : listKeptCommits(item, all);
@@ -126,13 +122,30 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   };
 }
 
-function findOutcome(item: ItemJson, { goal }: RunJson, tasks: readonly TaskJson[]): IssueOutcome {
-  const { evidence, state, takenOutBy } = item;
-  if (state === 'reverted') return state;
-  if (needsNoWork(state)) return state === 'open' ? 'asked' : 'needless';
-  if (state !== 'unmet') return goal !== undefined && isFixedItem(item, goal) ? 'fixed' : 'unfinished';
-  const isDropped = tasks.some((task) => task.state === 'cancelled' || task.state === 'blocked');
-  return isDropped && (evidence ?? takenOutBy) === undefined ? 'unfinished' : 'given-up';
+/** What the state of an item with these `tasks` means for its issue. */
+function findOutcome(item: ItemJson, run: RunJson, tasks: readonly TaskJson[]): Pick<Work, 'isHeld' | 'outcome'> {
+  const { delivery, evidence, is, takenOutBy } = itemState(item);
+  switch (is) {
+    case 'reverted':
+      return { outcome: is, isHeld: false };
+    case 'done':
+    case 'pending':
+      return { outcome: run.goal && isFixedItem(item, run.goal) ? 'fixed' : 'unfinished', isHeld: true };
+    case 'duplicate':
+    case 'no-change':
+    case 'open': {
+      const isConfirmed = run.state !== 'running' && (evidence !== undefined || run.goal?.status === 'off');
+      return { outcome: is === 'open' ? 'asked' : 'needless', isHeld: !isConfirmed };
+    }
+    case 'left-out':
+    case 'taken-out':
+    case 'to-take-out':
+    case 'unmet': {
+      const isDropped = tasks.some((task) => task.state === 'cancelled' || task.state === 'blocked');
+      const outcome = isDropped && (evidence ?? takenOutBy) === undefined ? 'unfinished' : 'given-up';
+      return { outcome, isHeld: delivery !== 'skipped' && tasks.some(isKept) };
+    }
+  }
 }
 
 /** Whether a run had no budget left to plan the repair of the item with these `tasks`, or to do it. */

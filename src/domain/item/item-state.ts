@@ -101,9 +101,19 @@ export function hasState(item: ItemJson, ...states: readonly ItemState['is'][]):
   return states.includes(itemState(item).is);
 }
 
+/** Whether an item was tried or dropped and is not done, wherever its work is. */
+export function isUnmet(item: ItemJson): boolean {
+  return DOCUMENTED[itemState(item).is] === 'unmet';
+}
+
 /** Whether an item has an outcome that no tester has confirmed. */
 export function isClaimed(item: ItemJson): boolean {
   return hasState(item, 'done', 'duplicate', 'no-change', 'open') && itemState(item).evidence === undefined;
+}
+
+/** Whether an item is part of what its run is to check and land next. */
+export function landsWithRun(item: ItemJson): boolean {
+  return itemState(item).delivery === 'with-run';
 }
 
 /** Whether the run has removed the work on an item, and no later try has been merged. */

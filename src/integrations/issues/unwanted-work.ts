@@ -1,6 +1,7 @@
 /** Decides whose work is no longer wanted after issues were closed. Pure. */
 
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState } from '#domain/item/item-state.ts';
 
 interface Duplicate {
   readonly as: 'duplicate';
@@ -43,8 +44,9 @@ export function findNeededDuplicates(
   return needed;
 }
 
-function isSettled({ delivery, state }: ItemJson): boolean {
-  return state === 'duplicate' || state === 'no-change' || (state === 'done' && delivery !== 'skipped');
+function isSettled(item: ItemJson): boolean {
+  const { delivery, is } = itemState(item);
+  return is === 'duplicate' || is === 'no-change' || (is === 'done' && delivery !== 'skipped');
 }
 
 /** The items that `item` needs, and those on whose tasks its own depend. A task with several items does not show which of them is needed. */

@@ -5,6 +5,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { isFixedItem } from '#domain/item/fixed.ts';
+import { itemState } from '#domain/item/item-state.ts';
 import { type DescribedPull, writeItemMessage } from '#views/closing/item-message.ts';
 import { type ClosedBacklog, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
@@ -60,7 +61,7 @@ function toTableRow(
   { change, commits, evidence, item, outcome }: IssueRow,
   { goal, markup, wasMerged }: { readonly goal: GoalJson; readonly markup: Markup; readonly wasMerged: boolean },
 ): ClosingRow {
-  const isClosed = isFixedItem(item, goal) && !(wasMerged && item.delivery === 'landed');
+  const isClosed = isFixedItem(item, goal) && !(wasMerged && itemState(item).delivery === 'landed');
   const closes = isClosed ? markup.issue(item.source) : undefined;
   const cell = (text: string, limit: number): string => markdownProse(text, limit, 'cell');
   const cells = [

@@ -5,7 +5,8 @@ import { present } from '#base/values/present.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
-import { formatAnswerSource, takesFollowUp } from '#domain/item/item.ts';
+import { formatAnswerSource } from '#domain/item/item.ts';
+import { listItemActions, takesFollowUp } from '#domain/item/item-state.ts';
 import { findItemPull } from '#domain/item/pulls.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
 import { TOP_DIRECTORY } from '#domain/task/directory.ts';
@@ -69,7 +70,7 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
       : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
   invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
-  const author = item.item.pullRequest && item.item.state === 'done' ? item.item.commits?.at(-1)?.task : undefined;
+  const author = listItemActions(item.item).includes('follow-up') ? item.item.commits?.at(-1)?.task : undefined;
   if (author === undefined) return followItem(project, item, request);
   return followTask(project, await project.task(item.run.fullId(author)), { ...request, item: item.item.id });
 }

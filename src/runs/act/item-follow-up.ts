@@ -10,7 +10,8 @@ import type { PlannedCriterion, RunGoal } from '#domain/goal/goal.ts';
 import { settingsOf } from '#domain/goal/proposal.ts';
 import { latestCheck } from '#domain/goal/round.ts';
 import type { ItemJson } from '#domain/item/item.ts';
-import { ACCEPTING_ANSWER, formatAnswerSource, isItemAnswer, takesFollowUp } from '#domain/item/item.ts';
+import { ACCEPTING_ANSWER, formatAnswerSource, isItemAnswer } from '#domain/item/item.ts';
+import { hasState, itemState, takesFollowUp } from '#domain/item/item-state.ts';
 import { hasEnded } from '#domain/run/run.ts';
 import { isRevert } from '#domain/task/reverts.ts';
 import { asBlock } from '#prompts/blocks.ts';
@@ -84,7 +85,7 @@ export async function describeAnswer(
   const prompt = answerPrompt(item, {
     answer,
     earlier: earlier && (await run.spec(earlier.id))?.prompt,
-    work: item.state === 'open' ? [] : await listRemovedWork(found),
+    work: hasState(item, 'open') ? [] : await listRemovedWork(found),
   });
   return { title: clip(oneLine(item.title), MAX_LINE_CHARS), source: formatAnswerSource(item.id), prompt };
 }
@@ -100,8 +101,8 @@ export async function withOpenItems(planned: PlannedRun, { first, run }: FoundIt
 
 function checkTakesFollowUp(item: ItemJson, runId: string): void {
   if (takesFollowUp(item)) return;
-  const { delivery, id, state } = item;
-  if (delivery === 'to-take-out') {
+  const { id, state } = item;
+  if (itemState(item).delivery === 'to-take-out') {
     const message = `the work on ${id} has yet to be taken out; see "raft-manager runs show ${runId}", and try again afterwards`;
     throw new SwarmError('WRONG_STATE', message);
   }

@@ -5,7 +5,8 @@ import { listIssueSources } from '#base/values/issue-source.ts';
 import { collectItems, listSharingItems } from '#domain/item/collect.ts';
 import { listKeptCommits, undoesMergedWork } from '#domain/item/delivery.ts';
 import { listMergedCommits } from '#domain/item/division.ts';
-import { type ItemCommit, type ItemJson, takesFollowUp } from '#domain/item/item.ts';
+import type { ItemCommit, ItemJson } from '#domain/item/item.ts';
+import { hasState, itemState, listItemActions, takesFollowUp } from '#domain/item/item-state.ts';
 import { isGroundwork, isNeeded, withDependents } from '#domain/item/needs.ts';
 import { isRevert } from '#domain/task/reverts.ts';
 import { isFinished, type TaskJson } from '#domain/task/task.ts';
@@ -115,7 +116,7 @@ function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly
     const remedy = doer ? `; to revert both, run: raft-manager task revert ${qualifiedId(record.id, doer)}` : '';
     throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item)}${remedy}`);
   }
-  const standing = items.filter(({ id, state }) => state !== 'reverted' && !reverted.some((one) => one.id === id));
+  const standing = items.filter((one) => !hasState(one, 'reverted') && !reverted.some(({ id }) => id === one.id));
   const leaving = withDependents([item], standing);
   const ids = leaving.items.map(({ id }) => id);
   const commits = ofRun
@@ -140,7 +141,7 @@ function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly
 /** The `items` of a run with `tasks`, without the commits whose work on them the run has taken out. */
 function withoutTakenOut(items: readonly ItemJson[], tasks: readonly TaskJson[]): readonly ItemJson[] {
   return items.map((item) =>
-    item.takenOutBy === undefined ? item : { ...item, commits: listKeptCommits(item, tasks) },
+    itemState(item).takenOutBy === undefined ? item : { ...item, commits: listKeptCommits(item, tasks) },
   );
 }
 
@@ -156,7 +157,7 @@ function checkNotSkipped(
     const message = `${name} is already being taken out by ${removal.id}, which is ${removal.state}; see "raft-manager task show ${removal.id}"`;
     throw new SwarmError('WRONG_STATE', message);
   }
-  if (item.state === 'unmet' && takesFollowUp(item) && !item.commits?.length)
+  if (listItemActions(item).includes('try-again') && !item.commits?.length)
     throw new SwarmError('WRONG_STATE', `cannot revert ${name}: the result has none of its work; ${anotherTry(name)}`);
 }
 

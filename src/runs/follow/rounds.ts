@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
-import { isLeftOut } from '#domain/item/item.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { hasEnded, limitsOfRun } from '#domain/run/run.ts';
 import { exhaustion, limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
@@ -215,7 +215,8 @@ export class Rounds {
       const attempts = comment && task?.state === 'completed' ? readTranscript({ run: repair, task }).attempts : [];
       const transcript = attempts.flatMap(({ entries }) => entries);
       const { goal, state: runState } = repair.record;
-      const isTakenOut = goal?.items?.some((one) => isLeftOut(one) && one.tasks.includes(item.taskId)) === true;
+      const isTakenOut =
+        goal?.items?.some((one) => hasState(one, 'left-out', 'taken-out') && one.tasks.includes(item.taskId)) === true;
       const reply = outcomeOf(item, { task, transcript, isDelivered, isTakenOut, runState });
       const isSent = isDeepStrictEqual(answers[item.key], reply && answerOf(reply));
       const isDone =

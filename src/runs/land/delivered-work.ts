@@ -3,6 +3,7 @@
 import { present } from '#base/values/present.ts';
 import { isGone, listKeptCommits } from '#domain/item/delivery.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { hasState, isUnmet, itemState } from '#domain/item/item-state.ts';
 import { withFates } from '#domain/item/later-outcomes.ts';
 import { pullRequestOf } from '#domain/run/run.ts';
 import type { TargetReading } from '#domain/run/run-result.ts';
@@ -97,7 +98,9 @@ async function findGoneItems(
 ): Promise<readonly string[]> {
   const gone = new Set(items.filter((item) => isGone(item, tasks)).map(({ id }) => id));
   // The branch lacks an item that the run has taken out, although the tasks of its first try may have landed early.
-  const delivered = items.filter(({ state, takenOutBy }) => !takenOutBy || (state !== 'unmet' && state !== 'pending'));
+  const delivered = items.filter(
+    (item) => !(itemState(item).takenOutBy && (isUnmet(item) || hasState(item, 'pending'))),
+  );
   for (const branch of branches.filter((one) => one !== undefined)) {
     const work = listReceivedWork(delivered, tasks, branch);
     for (const id of work.keys()) gone.delete(id);

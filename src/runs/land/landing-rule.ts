@@ -2,6 +2,7 @@
 
 import { NO_DAMAGE } from '#domain/goal/damage.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
+import { itemState } from '#domain/item/item-state.ts';
 import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import type { Blocker, LandingActor, Refusal } from '#views/landing-outcome.ts';
 import type { RunEnding } from './landing-outcome.ts';
@@ -82,7 +83,8 @@ export function damageRefusal(
 ): Refusal | undefined {
   if (by === 'user' || goal === undefined || goal.status === 'accepted') return undefined;
   if (goal.hasDueTests) return { kind: 'goal-open', goal };
-  const isInResult = (id: string): boolean => goal.items?.find((item) => item.id === id)?.delivery !== 'skipped';
+  const isInResult = (id: string): boolean =>
+    !goal.items?.some((item) => item.id === id && itemState(item).delivery === 'skipped');
   const damaged = goal.criteria.filter(({ damage, id }) => damage !== undefined && isInResult(id));
   return damaged.some(({ id }) => !prPerItem || id === NO_DAMAGE.id) ? { kind: 'goal-open', goal } : undefined;
 }

@@ -6,6 +6,7 @@ import type { MergedPart } from '#domain/item/division.ts';
 import { isFixedItem } from '#domain/item/fixed.ts';
 import { listParts } from '#domain/item/folds.ts';
 import type { PastPullFacts } from '#domain/item/issue-record.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { isGroundwork, isNeeded } from '#domain/item/needs.ts';
 import type { ItemPull } from '#domain/item/pulls.ts';
 import { isRevert, listRevertedItemIds, revertSourceOf } from '#domain/task/reverts.ts';
@@ -102,7 +103,7 @@ function describeCommits({ goal: { items = [] }, tasks }: ResultFacts) {
   /** The items of a part, and the done ones whose work it does because they have no commit. */
   const listDoneBy = ({ items: own, neededBy }: MergedPart): readonly string[] => [
     ...own,
-    ...items.flatMap(({ commits, id, state }) => (!commits && state === 'done' && neededBy?.includes(id) ? id : [])),
+    ...items.flatMap((item) => (!item.commits && hasState(item, 'done') && neededBy?.includes(item.id) ? item.id : [])),
   ];
   const work = new Map<string, { readonly id: string; readonly names: readonly string[]; readonly task: TaskJson }>();
   for (const task of tasks.filter(({ merged }) => merged)) {
@@ -129,8 +130,8 @@ function findStanding(name: string, facts: ResultFacts): Standing {
   const { goal, isFinal, tasks } = facts;
   const item = goal.items?.find(({ id }) => id === name);
   if (item === undefined) return findOtherStanding(name, facts);
-  if (item.state === 'reverted' || listKeptCommits(item, tasks).length === 0) return 'gone';
-  return isFixedItem(item, goal) || (isFinal && item.state === 'done') ? 'wanted' : 'withheld';
+  if (hasState(item, 'reverted') || listKeptCommits(item, tasks).length === 0) return 'gone';
+  return isFixedItem(item, goal) || (isFinal && hasState(item, 'done')) ? 'wanted' : 'withheld';
 }
 
 /** The standing of a task or of groundwork. Groundwork is proposed only with the items that need it. */

@@ -3,6 +3,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import { listItemCommits } from '#domain/item/collect.ts';
 import { rewriteWork } from '#domain/item/division.ts';
+import { itemState } from '#domain/item/item-state.ts';
 import { withFates } from '#domain/item/later-outcomes.ts';
 import { listNeededCommits } from '#domain/item/needs.ts';
 import { type QueueRecord, validNotices } from '#domain/queue/queue-record.ts';
@@ -88,7 +89,7 @@ function withReading({ run, tasks }: RunArchive, { goneItems, merged }: TargetRe
   const part = tasks.filter(({ detail }) => (detail.finishedIndex ?? Infinity) <= (merged?.upTo ?? 0));
   const has = (name: string | undefined): boolean => part.some(({ spec }) => bareId(spec.id) === name);
   const kept = goal.items.filter(
-    ({ needs, commits = needs, takenOutBy }) => commits?.every(({ task }) => has(task)) && !has(takenOutBy),
+    (item) => (item.commits ?? item.needs)?.every(({ task }) => has(task)) && !has(itemState(item).takenOutBy),
   );
   return {
     ...run,

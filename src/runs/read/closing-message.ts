@@ -4,6 +4,7 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { counted, oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
+import { itemState } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { type ClosingMessage, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
@@ -59,7 +60,7 @@ function describePlace(run: RunJson): string {
   if (pullRequest != null) return `: ${pullRequest}`;
   if (run.reverted?.isDelivered) return `, delivered with run ${run.reverted.run}.`;
   if (run.landedPart === undefined) return ', which have not landed.';
-  const hasRest = run.goal?.items?.some(({ delivery, state }) => state === 'done' && delivery !== 'landed');
+  const hasRest = run.goal?.items?.map(itemState).some(({ delivery, is }) => is === 'done' && delivery !== 'landed');
   return `${hasRest ? ', of which only a part is' : ''} on the local branch ${run.landedPart.into}.`;
 }
 

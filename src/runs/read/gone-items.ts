@@ -6,6 +6,7 @@ import { otherMachine } from '#base/shell/machine-name.ts';
 import { present } from '#base/values/present.ts';
 import { listKeptCommits } from '#domain/item/delivery.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState, ownState } from '#domain/item/item-state.ts';
 import { withFates } from '#domain/item/later-outcomes.ts';
 import { findItemPull } from '#domain/item/pulls.ts';
 import { findPendingRevert, type RunJson } from '#domain/run/run.ts';
@@ -34,11 +35,11 @@ export async function withGoneItems({ log, run }: CatalogEntry, { project }: Rea
   if (tip === undefined) return run;
   const isWhole = (result?.into ?? result?.pullRequest) != null;
   const tasks = markReverted(await log.tasks(run.id));
-  const done = goal.items.filter((item) => item.state === 'done' && item.run === undefined);
+  const done = goal.items.filter((item) => ownState(item).is === 'done');
   const landed =
     run.pulls && result?.into == null
       ? await listMergedItems(done, { place, run, tip })
-      : done.filter((item) => isWhole || item.delivery === 'landed');
+      : done.filter((item) => isWhole || itemState(item).delivery === 'landed');
   const work = new Map(landed.map((item) => [item.id, listKeptCommits(item, tasks).map(({ commit }) => commit)]));
   const gone = await findGoneWork(place, work, tip);
   const arrived = landed.filter(({ id }) => gone.has(id)).map((item) => findPendingRevert(run, item));

@@ -2,6 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { type IssueAttempt, listAttempts } from '#domain/item/issue-attempt.ts';
+import { isUnmet, itemState, withState } from '#domain/item/item-state.ts';
 import { listPullRequests, type RunJson } from '#domain/run/run.ts';
 import { markReverted } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
@@ -92,7 +93,7 @@ function withOwnItems(run: RunJson, all: readonly RunJson[]): RunJson {
   const items = goal.items
     .filter(({ tasks }) => !isFollowUp || tasks.length > 0)
     .map((item) =>
-      item.state === 'unmet' && dropped.includes(item.id) ? { ...item, state: 'reverted' as const } : item,
+      isUnmet(item) && dropped.includes(item.id) ? withState(item, { ...itemState(item), is: 'reverted' }) : item,
     );
   return { ...run, goal: { ...goal, items } };
 }

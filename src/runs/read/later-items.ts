@@ -1,7 +1,8 @@
 /** Finds the runs that continue the open items of a backlog, or take items out of its pull request. Each may be in a log of its own. */
 
 import { goalStanding } from '#domain/goal/standing.ts';
-import { type ItemJson, takesFollowUp } from '#domain/item/item.ts';
+import type { ItemJson } from '#domain/item/item.ts';
+import { hasState, itemState, takesFollowUp, withState } from '#domain/item/item-state.ts';
 import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { isDelivered, isResultEmpty } from '#views/run-result.ts';
@@ -43,7 +44,7 @@ export function withLaterNights(run: RunJson, runs: readonly RunJson[]): RunJson
   const items = goal.items.map((item): ItemJson => {
     if (item.source === undefined || !takesFollowUp(item)) return item;
     const isTaken = (other: ItemJson): boolean =>
-      other.source === item.source && other.id === item.id && ['done', 'no-change', 'pending'].includes(other.state);
+      other.source === item.source && other.id === item.id && hasState(other, 'done', 'no-change', 'pending');
     const night = nights.find(
       (other) => other.goal?.items?.some(isTaken) && findBacklogKey(other) !== findBacklogKey(run),
     );
@@ -71,11 +72,11 @@ export function withLaterItems(run: RunJson, runs: readonly RunJson[]): RunJson 
 function itemsSeenFrom(run: RunJson, followUp: RunJson): readonly ItemJson[] {
   const items = followUp.goal?.items ?? [];
   if (hasNothingToLand(followUp) || !hasNothingToLand(run)) return items;
-  return items.map((item) =>
-    item.state === 'done' && item.delivery !== 'landed'
-      ? { ...item, state: 'pending', reason: 'Its work has not landed.' }
-      : item,
-  );
+  return items.map((item) => {
+    const state = itemState(item);
+    if (state.is !== 'done' || state.delivery === 'landed') return item;
+    return withState({ ...item, reason: 'Its work has not landed.' }, { ...state, is: 'pending' });
+  });
 }
 
 function hasNothingToLand(run: RunJson): boolean {

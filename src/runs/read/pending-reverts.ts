@@ -2,6 +2,7 @@
 
 import { present } from '#base/values/present.ts';
 import { isInHistory } from '#domain/item/division.ts';
+import { deriveState, hasState, withState } from '#domain/item/item-state.ts';
 import { findPendingRevert, hasEnded, listPullRequests, type PendingRevert, type RunJson } from '#domain/run/run.ts';
 import { revertSourceOf } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
@@ -93,8 +94,8 @@ export function withOwnPendingReverts(run: RunJson, tasks: readonly ReportedTask
     ...own.map((one) => ({ ...one, command: formatDeliveryCommand(run) })),
   ];
   const items = goal?.items?.map((item) =>
-    item.state === 'reverted' && findPendingRevert({ pendingReverts }, item)
-      ? { ...item, state: 'done' as const, ...(run.landedPart && { delivery: 'landed' as const }) }
+    hasState(item, 'reverted') && findPendingRevert({ pendingReverts }, item)
+      ? withState(item, deriveState('done', run.landedPart ? { ...item, delivery: 'landed' } : item))
       : item,
   );
   const arrived = revertedTasks.filter((one) => !own.includes(one));

@@ -6,7 +6,7 @@ import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { asData, clip, lastChars, shortened } from '#base/values/text.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import { findOwnCommit } from '#domain/item/division.ts';
-import { isLeftOut } from '#domain/item/item.ts';
+import { listItemActions } from '#domain/item/item-state.ts';
 import { type FollowStatus, isPullRequestOpen } from '#domain/run/follow.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { choicesOf, waitsForPerson } from '#domain/task/decision.ts';
@@ -226,7 +226,7 @@ function newsForUser(run: RunJson): string {
   return [
     setup && `Tell the user: ${asData(setup)} `,
     state === 'finished' && listWaitingItems(run).length > 0 && OPEN_ITEMS,
-    state === 'finished' && goal?.items?.some(isLeftOut) && UNMET_ITEMS,
+    state === 'finished' && goal?.items?.some((item) => listItemActions(item).includes('try-again')) && UNMET_ITEMS,
   ]
     .filter(Boolean)
     .join('');

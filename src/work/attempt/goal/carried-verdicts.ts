@@ -7,6 +7,7 @@ import { type Finding, isDamage, listFindingItems, needsRepair } from '#domain/f
 import { type CriterionVerdict, type GoalCheck, isPassing, verdictWord } from '#domain/goal/goal.ts';
 import { unbuiltCriteria } from '#domain/goal/verdict.ts';
 import { type ItemJson, isItemAnswer } from '#domain/item/item.ts';
+import { hasState, landsWithRun } from '#domain/item/item-state.ts';
 import { isRevert } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
@@ -86,7 +87,7 @@ export function decideScope(facts: ScopeFacts): TesterScope {
     if (item === undefined) return difference.paths.length === 0;
     if (doubted.has(item.id) || isTouched(item.id) || isTouched(verdict.outcome?.of)) return false;
     const own = ended.filter(({ id }) => item.tasks.includes(bareId(id)));
-    if (item.state === 'pending' || own.some((task) => isRework(task, since))) return false;
+    if (hasState(item, 'pending') || own.some((task) => isRework(task, since))) return false;
     // A task that was judged before its merge may have given the item up since.
     return own.length === 0 || !isPassing(verdict) || isAsClaimed(verdict, item);
   };
@@ -95,7 +96,7 @@ export function decideScope(facts: ScopeFacts): TesterScope {
     .flatMap(({ id, text }) => earlier.findLast((one) => one.id === id && one.text === text) ?? [])
     .filter(holds);
 
-  const judged = share.items.filter(({ delivery }) => delivery === undefined);
+  const judged = share.items.filter(landsWithRun);
   const covered = new Set(judged.flatMap(({ id }) => files.get(id) ?? []));
   const built = new Set([...difference.filesByCommit.values()].flat());
   const uncovered = difference.paths.filter((path) => isSource(path) && built.has(path) && !covered.has(path));

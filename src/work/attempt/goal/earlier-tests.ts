@@ -4,6 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { listDueTasks } from '#domain/goal/due-tests.ts';
 import { listMergedCommits } from '#domain/item/division.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState, landsWithRun } from '#domain/item/item-state.ts';
 import { checkedTask } from '#domain/queue/queue-view.ts';
 import type { TaskJson, TaskRecord } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
@@ -86,8 +87,8 @@ function describeCommits(
     const named = ofTask.filter((item) => item.commits?.some(({ commit }) => commit === id));
     // Groundwork counts for all items of its task.
     const all = named.length > 0 ? named : ofTask;
-    if (all.length > 0 && all.every(({ delivery }) => delivery === 'skipped')) return [];
-    const own = all.filter(({ delivery }) => delivery === undefined);
+    if (all.length > 0 && all.every((item) => itemState(item).delivery === 'skipped')) return [];
+    const own = all.filter(landsWithRun);
     return { id, task, edits, items: own, owner: own.map((item) => item.id).join() || `task ${task}` };
   });
 }

@@ -6,6 +6,7 @@ import { type Finding, listFindingItems } from '#domain/findings/finding.ts';
 import { NO_DAMAGE } from '#domain/goal/damage.ts';
 import type { Criterion, CriterionVerdict } from '#domain/goal/goal.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { isWorkRemoved, landsWithRun } from '#domain/item/item-state.ts';
 
 /** The commit that is checked, and all items of its run. */
 interface CheckedResult {
@@ -53,10 +54,9 @@ function listBlamed(finding: Finding, { commit, items = [] }: CheckedResult): re
   const ofTask = items.filter(({ tasks }) => tasks.includes(finding.raisedBy.task));
   const suspects = named.length > 0 ? named : ofTask;
   // The damage has left with its items, unless it was seen again without them.
-  const isGone =
-    suspects.length > 0 && suspects.every(({ takenOutBy, delivery }) => takenOutBy && delivery === 'skipped');
+  const isGone = suspects.length > 0 && suspects.every(isWorkRemoved);
   if (isGone && finding.state.commit !== commit) return [];
-  const removable = items.filter(({ commits, delivery }) => commits !== undefined && delivery === undefined);
+  const removable = items.filter((item) => item.commits !== undefined && landsWithRun(item));
   // The work on an item without a commit is in those that it needs.
   const doers = items.filter(({ id }) => named.some(({ needs }) => needs?.some(({ item }) => item === id)));
   const blamed = [named, doers, ofTask, removable.length === 1 ? removable : []]

@@ -5,6 +5,7 @@ import { present } from '#base/values/present.ts';
 import { listAcceptedDamage } from '#domain/goal/damage.ts';
 import { roundOf } from '#domain/goal/round.ts';
 import { collectItems } from '#domain/item/collect.ts';
+import { landsWithRun } from '#domain/item/item-state.ts';
 import { toJson } from '#domain/task/task-json.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -41,7 +42,7 @@ export async function openTesterProof(checkout: Worktree, tester: Tester): Promi
   const isFirst = roundOf(record, tasks)[0].id === record.id;
   const areas = new Map(goal.criteria.map(({ area, id }) => [id, area]));
   const all = collectItems(goal, tasks.map(toJson));
-  const items = all.filter(({ delivery }) => delivery === undefined);
+  const items = all.filter(landsWithRun);
   const order = {
     ...{ checkout, head, signal: lease.signal },
     workspace: mergeSettingsOf(options).openWorkspace(task.worktree.run),

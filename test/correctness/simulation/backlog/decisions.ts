@@ -3,7 +3,8 @@
 import { ifCode } from '#base/errors/errors.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
 import { settingsOf } from '#domain/goal/proposal.ts';
-import { formatAnswerSource, takesFollowUp } from '#domain/item/item.ts';
+import { formatAnswerSource } from '#domain/item/item.ts';
+import { takesFollowUp } from '#domain/item/item-state.ts';
 import { type Choice, choicesOf, commandFor, waitsForPerson } from '#domain/task/decision.ts';
 import { markReverted } from '#domain/task/reverts.ts';
 import { isFinished, type TaskJson } from '#domain/task/task.ts';
