@@ -3,24 +3,18 @@
 import { counted } from '#base/values/text.ts';
 import type { Review, TestCounts, Verification } from '#domain/task/evidence.ts';
 import type { TaskJson } from '#domain/task/task.ts';
-import { isInResult } from '#domain/task/user-messages.ts';
 import { currentReview } from './approvals.ts';
 import {
   type CheckedTask,
   EDITED_TESTS,
   type EvidenceLine,
   evidenceLines,
-  isUnverified,
-  namesText,
   REVERTED,
   reviewLimit,
   testsText,
 } from './evidence-text.ts';
 
 type Task = CheckedTask & Pick<TaskJson, 'abandoned' | 'endedAt' | 'id' | 'takesOut'>;
-
-/** The most tasks that are named after their count. More would not fit on one line. */
-const MAX_NAMED_TASKS = 3;
 
 /** The tasks that passed one `verify` command. */
 export interface VerifiedGroup {
@@ -56,36 +50,8 @@ export function summarizeEvidence(all: readonly Task[]): EvidenceSummary {
   return { verified: verifiedGroups(tasks), totals, notes: notesOf(tasks) };
 }
 
-/** What was not checked in the result, as a count of tasks for each missing check. */
-export function uncheckedWork(all: readonly Task[]): readonly string[] {
-  const tasks = all.filter(isInResult);
-  const gaps = new Map<string, string[]>();
-  for (const task of tasks) {
-    for (const gap of missingChecks(task)) {
-      if (!gaps.has(gap)) gaps.set(gap, []);
-      gaps.get(gap)?.push(task.id);
-    }
-  }
-  const names = (ids: readonly string[]): string =>
-    ids.length < tasks.length ? ` (${namesText(ids, MAX_NAMED_TASKS)})` : '';
-  return [...gaps].map(([gap, ids]) => `${counted(ids.length, 'task')} ${gap}${names(ids)}`);
-}
-
-function missingChecks(task: Task): readonly string[] {
-  const review = approvingReview(task);
-  const limit = review && reviewLimit(review);
-  const { secondPass: pass } = task;
-  const unsearched = currentReview(task) ? 'had no second pass' : 'searched by no one before the merge';
-  return [
-    ...(isUnverified(task) ? ['not verified: no verify command was set'] : []),
-    ...(pass === undefined || pass.state === 'done' ? [] : [unsearched]),
-    ...(pass?.state === 'done' && pass.notSearched ? ['had a second pass that left parts unsearched'] : []),
-    ...(limit === undefined ? [] : [`had ${limit}`]),
-  ];
-}
-
 /** The review that has approved the merged work. Once the review is dropped, the last verdict may be about other work. */
-function approvingReview(task: Task): Review | undefined {
+export function approvingReview(task: Task): Review | undefined {
   const review = currentReview(task);
   return review?.verdict === 'approve' && task.evidence?.reviewDropped !== true ? review : undefined;
 }

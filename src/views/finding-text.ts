@@ -35,9 +35,14 @@ export function isOlderRisk({ about, kind }: Finding): boolean {
   return kind === 'older-fault' && about?.isSecurity === true;
 }
 
-/** The row that stands for such findings where anyone may read it. Empty if there are none. */
-export function describeOlderRisks(count: number): readonly string[] {
-  return count === 0 ? [] : [`${counted(count, 'older fault')} of security; for details, run raft-manager runs show`];
+/** The row that stands for such findings where anyone may read it. */
+export function describeOlderRisks(count: number): string {
+  return `${counted(count, 'older fault')} of security; for details, run raft-manager runs show`;
+}
+
+/** Whether a finding is in doubt. Only a run shows a fault, whereas an agent knows what its change does. */
+export function isSuspected({ about, kind, state }: Finding): boolean {
+  return state.is === 'suspected' && (kind !== 'behavior-change' || about?.isSecurity === true);
 }
 
 /** Whether even the shortest report lists the finding. */

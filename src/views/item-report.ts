@@ -1,20 +1,16 @@
 /** What the surfaces say about the items of a backlog. Users and agents wrote the texts, so each surface escapes them. */
 
 import { present } from '#base/values/present.ts';
-import { listText, oneLine } from '#base/values/text.ts';
-import type { Finding } from '#domain/findings/finding.ts';
-import { isGap, isOpenFinding, listFindingItems } from '#domain/findings/finding.ts';
-import { listMergedCommits, readUndividedReason } from '#domain/item/division.ts';
-import type { ItemCommit, ItemJson } from '#domain/item/item.ts';
-import { ACCEPTING_ANSWER, isLeftOut, needsNoWork, takesFollowUp } from '#domain/item/item.ts';
+import { oneLine } from '#base/values/text.ts';
+import { isGap } from '#domain/findings/finding.ts';
+import { ACCEPTING_ANSWER, type ItemCommit, type ItemJson } from '#domain/item/item.ts';
+import { hasState, type ItemState, isClaimed, itemState, ownState } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { bareId } from '#domain/task/task-id.ts';
-import { isInResult } from '#domain/task/user-messages.ts';
 import { findingRating } from './finding-text.ts';
 import { proofText } from './proof-text.ts';
-import { isTakenOut } from './removed-work.ts';
-import type { ReportedTask, ReportRow } from './report-row.ts';
-import type { ItemWait } from './waiting-items.ts';
+import type { Report, ReportedItem } from './report-facts.ts';
+import type { ReportRow } from './report-row.ts';
 
 /** The states in the order of a report: what needs attention comes first. */
 const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pending', 'no-change', 'duplicate', 'done'];
@@ -22,85 +18,52 @@ const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pend
 /** The most done items whose titles a shortened list keeps. */
 const MAX_DONE_TITLES = 40;
 
-/** The most items that a row about a shared commit names. */
-const MAX_NAMED_ITEMS = 3;
-
 /** The items by outcome, such as `11 of 16 done, 2 needed no work, 3 need you`. */
 export function countItems(items: readonly ItemJson[]): string {
-  const count = (...states: readonly ItemJson['state'][]) => items.filter(({ state }) => states.includes(state)).length;
-  const takenOut = items.filter(isTakenOut).length;
+  const count = (...states: readonly ItemState['is'][]) => items.filter((item) => hasState(item, ...states)).length;
   const others = [
     [count('no-change', 'duplicate'), 'needed no work'],
-    [takenOut, 'taken out'],
-    [count('unmet') - takenOut, 'not done'],
+    [count('taken-out'), 'taken out'],
+    [count('unmet', 'to-take-out', 'left-out'), 'not done'],
     [count('reverted'), 'reverted'],
     [count('pending'), 'unfinished'],
     [count('open'), count('open') === 1 ? 'needs you' : 'need you'],
   ] as const;
-  const parts = others.flatMap(([number, words]) => (number === 0 ? [] : `${number} ${words}`));
-  return [`${count('done')} of ${items.length} done`, ...parts].join(', ');
-}
-
-/** Whether an item has an outcome that no tester has confirmed. */
-export function isClaimed({ evidence, state }: ItemJson): boolean {
-  return evidence === undefined && (state === 'done' || needsNoWork(state));
+  const counts = others.flatMap(([number, words]) => (number === 0 ? [] : `${number} ${words}`));
+  return [`${count('done')} of ${items.length} done`, ...counts].join(', ');
 }
 
 /** The open items of a run that no follow-up has taken over. */
 export function listWaitingItems({ goal }: Pick<RunJson, 'goal'>): readonly ItemJson[] {
-  return (goal?.items ?? []).filter(({ run, state }) => state === 'open' && run === undefined);
-}
-
-/** The items that a finding is about. If it names none, that is the only item of the task that has raised it. */
-export function listItemsOf(finding: Finding, items: readonly ItemJson[]): readonly ItemJson[] {
-  const ids = listFindingItems(
-    finding,
-    items.map(({ id }) => id),
-  );
-  const ofTask = items.filter(({ run, tasks }) => run === undefined && tasks.includes(finding.raisedBy.task));
-  return ids.length === 0 && ofTask.length === 1 ? ofTask : items.filter(({ id }) => ids.includes(id));
-}
-
-interface RowContext {
-  readonly findings?: readonly Finding[];
-  readonly runId: string;
-  /** What holds up each item that waits. */
-  readonly waits?: ReadonlyMap<ItemJson, ItemWait | undefined>;
-  /** Whether the run has yet to land its rest, so that the items that have landed differ from the other done ones. */
-  readonly marksLanded?: boolean;
+  return (goal?.items ?? []).filter((item) => ownState(item).is === 'open');
 }
 
 /**
- * One row for each item, with the open findings that name it or that a task for it alone has raised. Items that wait for
- * the same thing follow each other, and the last has the reason and the command.
+ * One row for each item, with its open findings. Items that wait for the same thing follow each other, and the last has the
+ * reason and the command.
  */
-export function listItemRows(items: readonly ItemJson[], context: RowContext): readonly ReportRow[] {
-  const { findings = [], runId, waits } = context;
-  const named = findings.filter(isOpenFinding).map((finding) => ({ finding, about: listItemsOf(finding, items) }));
-  const stepOf = (item: ItemJson | undefined) => item && waits?.get(item)?.step;
-  const steps = items.map(stepOf);
-  const rank = (item: ItemJson): number => (stepOf(item) ? steps.indexOf(stepOf(item)) : -1);
+export function listItemRows({ items, runId }: Report): readonly ReportRow[] {
+  const commands = items.map(({ wait }) => wait?.command);
+  const rank = ({ wait }: ReportedItem): number => (wait ? commands.indexOf(wait.command) : -1);
   const sorted = items.toSorted(
-    (one, other) => STATES.indexOf(one.state) - STATES.indexOf(other.state) || rank(one) - rank(other),
+    (one, other) => STATES.indexOf(one.item.state) - STATES.indexOf(other.item.state) || rank(one) - rank(other),
   );
-  const titled = sorted.filter(({ state }) => state === 'done').slice(0, MAX_DONE_TITLES);
-  return sorted.map((item, at) => {
-    const wait = waits?.get(item);
-    const own = named.flatMap(({ about, finding }) => (about.includes(item) ? finding : []));
-    const shared = wait === undefined || wait.step === stepOf(sorted[at + 1]) ? [] : [wait.reason, wait.step];
-    const notes = [
-      ...(item.needs === undefined || item.state === 'reverted' ? [] : [`needs ${formatNeeds(item)}`]),
-      ...own.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
-      ...(item.pullRequest === undefined ? [] : [item.pullRequest]),
-      ...shared,
-      ...nextStepOf(item, runId),
-    ];
-    const hasGap = item.state === 'done' && own.some(isGap);
+  const titled = sorted.filter(({ item }) => hasState(item, 'done')).slice(0, MAX_DONE_TITLES);
+  return sorted.map((reported, at) => {
+    const { findings, item, needsUser } = reported;
+    const { commits, id, run = runId, state, title } = item;
+    const notes = listNotes(reported, { next: sorted[at + 1], runId });
+    const hasGap = hasState(item, 'done') && findings.some(isGap);
+    const isRejected = state === 'unmet' && itemState(item).evidence !== undefined;
     return {
-      ...toRow(item, context),
-      ...(hasGap && { outcome: { state: item.state, text: `${outcomeText(item, context)}, with a gap` } }),
+      label: id,
+      text: title,
+      outcome: { state, text: outcomeText(reported) + (hasGap ? ', with a gap' : '') },
+      ...present({ evidence: explainItem(item) }),
+      ...(commits && !hasState(item, 'taken-out') && { commits: { run, list: commits } }),
+      ...(needsUser && { needsUser }),
+      isUrgent: needsUser || isRejected || hasGap || titled.includes(reported),
       ...(notes.length > 0 && { notes }),
-      ...((hasGap || titled.includes(item)) && { isUrgent: true }),
     };
   });
 }
@@ -110,65 +73,52 @@ export function describeEvidence({ evidence = '', triedIn }: Pick<ItemJson, 'evi
   return triedIn === undefined ? evidence : `${evidence} (tried in ${triedIn.slice(0, 12)})`;
 }
 
-function toRow(item: ItemJson, context: RowContext): ReportRow {
-  const { commits, evidence, id, reason, run = context.runId, state, title } = item;
-  const details = new Set(
-    state === 'open' ? [reason] : [reason, describeEvidence(item), item.tests && proofText(item.tests)],
-  );
-  const needsUser = takesFollowUp(item) || context.waits?.get(item) !== undefined;
-  return {
-    label: id,
-    text: title,
-    outcome: { state, text: outcomeText(item, context) },
-    ...present({ evidence: [...details].filter(Boolean).join('\n') || undefined }),
-    ...(commits && !isTakenOut(item) && { commits: { run, list: commits } }),
-    ...(needsUser && { needsUser }),
-    isUrgent: needsUser || (state === 'unmet' && evidence !== undefined),
-  };
+/** The reason for the outcome of an item, and what the tester and the tests have shown, each on a line. An open one has only its question. */
+export function explainItem(item: ItemJson): string | undefined {
+  const { reason, tests } = item;
+  const details = hasState(item, 'open') ? [reason] : [reason, describeEvidence(item), tests && proofText(tests)];
+  return [...new Set(details)].filter(Boolean).join('\n') || undefined;
 }
 
-function nextStepOf(item: ItemJson, runId: string): readonly string[] {
-  const command = `raft-manager task follow-up ${item.run ?? runId}/${item.id}`;
-  if (item.state === 'open') return [`to continue: ${command} "ANSWER"`];
-  const acceptance = item.damage ? [`to take it with what was found: ${command} ${ACCEPTING_ANSWER}`] : [];
-  if (isLeftOut(item)) return [`to try again: ${command} "TEXT"`, ...acceptance];
-  return item.run === undefined ? [] : [`continued in run ${item.run}`];
-}
-
-function outcomeText(item: ItemJson, { marksLanded, waits }: RowContext): string {
-  const { delivery, of, state } = item;
-  const subject = waits?.get(item)?.subject;
-  if (isTakenOut(item)) return 'taken out';
-  if (delivery === 'to-take-out') return `to be taken out${subject ? `, waits for ${subject}` : ''}`;
-  if (subject !== undefined) return `waits for ${subject}`;
-  const relation = state === 'duplicate' ? ' of' : ', waits for';
+/** The further lines of an item's row. It leaves what it waits for to the `next` item, if that waits for the same. */
+function listNotes(
+  { findings, item, wait }: ReportedItem,
+  { next, runId }: { readonly next: ReportedItem | undefined; readonly runId: string },
+): readonly string[] {
   return [
-    state.replace('-', ' '),
-    of !== undefined && (state === 'duplicate' || state === 'open') && `${relation} ${of}`,
+    ...(item.needs === undefined || hasState(item, 'reverted') ? [] : [`needs ${formatNeeds(item)}`]),
+    ...findings.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
+    ...(item.pullRequest === undefined ? [] : [item.pullRequest]),
+    ...(wait && wait.command !== next?.wait?.command ? [wait.reason, `${wait.purpose}: ${wait.command}`] : []),
+    ...listAdvice(item, runId),
+  ];
+}
+
+function listAdvice(item: ItemJson, runId: string): readonly string[] {
+  const command = `raft-manager task follow-up ${item.run ?? runId}/${item.id}`;
+  if (hasState(item, 'open')) return [`to continue: ${command} "ANSWER"`];
+  const acceptance = item.damage ? [`to take it with what was found: ${command} ${ACCEPTING_ANSWER}`] : [];
+  if (hasState(item, 'left-out', 'taken-out')) return [`to try again: ${command} "TEXT"`, ...acceptance];
+  const own = ownState(item);
+  return own.is === 'continued' ? [`continued in run ${own.run}`] : [];
+}
+
+/** What has become of an item, such as `done, claimed` or `waits for task prices`. */
+export function outcomeText({ hasLandedEarly, item, wait }: ReportedItem): string {
+  const { delivery, is } = itemState(item);
+  const waiting = wait && `waits for ${wait.task ? `task ${bareId(wait.task.id)}` : 'more budget'}`;
+  if (is === 'taken-out') return 'taken out';
+  if (delivery === 'to-take-out') return `to be taken out${waiting ? `, ${waiting}` : ''}`;
+  if (waiting !== undefined) return waiting;
+  const relation = is === 'duplicate' ? ' of' : ', waits for';
+  return [
+    item.state.replace('-', ' '),
+    item.of !== undefined && (is === 'duplicate' || is === 'open') && `${relation} ${item.of}`,
     isClaimed(item) && ', claimed',
-    marksLanded && state === 'done' && delivery === 'landed' && item.run === undefined && ', landed',
+    hasLandedEarly && ', landed',
   ]
     .filter(Boolean)
     .join('');
-}
-
-/** One row for each commit that has work on several items, with the reason if the division of its task has failed. */
-export function listSharedCommitRows(items: readonly ItemJson[], tasks: readonly ReportedTask[]): readonly ReportRow[] {
-  const kept = items.filter((item) => !isTakenOut(item));
-  return tasks.filter(isInResult).flatMap((task) =>
-    listMergedCommits(task).flatMap((commit) => {
-      const isHere = (one: ItemCommit): boolean => one.commit === commit && one.task === bareId(task.id);
-      const sharing = kept.filter(({ commits }) => commits?.some(isHere));
-      const ids = sharing.flatMap(({ id, of }) => (sharing.some((other) => other.id === of) ? [] : id));
-      if (ids.length < 2) return [];
-      const [names, reason] = [listText(ids, MAX_NAMED_ITEMS), readUndividedReason(task.notes)];
-      const isUndivided = reason !== undefined && (task.parts?.filter(({ isRemoved }) => !isRemoved).length ?? 1) === 1;
-      const text = isUndivided
-        ? `${names} could not be divided: ${reason}`
-        : `${commit.slice(0, 8)} has work on ${names}`;
-      return task.parts === undefined && !isUndivided ? [] : { label: bareId(task.id), text, isUrgent: true };
-    }),
-  );
 }
 
 /** Why an item without commits has none, as a clause. */

@@ -25,10 +25,8 @@ export function proofText({ names, outcome }: TestProof): string {
   )}`;
 }
 
-/** One line for each way in which the tests of done items have not proved them. */
-export function listUnprovenLines(items: readonly ItemJson[]): readonly string[] {
-  return Object.entries(SENTENCES).flatMap(([outcome, sentence]) => {
-    const ids = items.flatMap(({ id, state, tests }) => (state === 'done' && tests?.outcome === outcome ? id : []));
-    return outcome === 'fail-without' || ids.length === 0 ? [] : `${listText(ids, MAX_NAMED)}: ${sentence}`;
-  });
+/** One line on the done `items` whose tests have this `outcome`. */
+export function unprovenText(items: readonly ItemJson[], outcome: TestProof['outcome']): string {
+  const ids = items.map(({ id }) => id);
+  return `${listText(ids, MAX_NAMED)}: ${SENTENCES[outcome]}`;
 }

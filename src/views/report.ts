@@ -1,13 +1,16 @@
-/** The lists of a run's report, in the order of all surfaces. Users and agents wrote the texts, so each surface escapes them. */
+/**
+ * The long form of a run's report: its lists, in the order of all surfaces. Users and agents wrote the texts, so each surface
+ * escapes them.
+ */
 
-import { counted, oneLine } from '#base/values/text.ts';
+import { counted, listText, oneLine } from '#base/values/text.ts';
 import { collectFindings, findingsOfTask } from '#domain/findings/collect.ts';
 import { type Finding, isOpenFinding } from '#domain/findings/finding.ts';
 import type { GoalJson, PlannedCriterion } from '#domain/goal/goal.ts';
-import { namesChangedFiles } from '#domain/queue/queue-record.ts';
 import { bareId } from '#domain/task/task-id.ts';
-import { isInResult, resultMessages } from '#domain/task/user-messages.ts';
-import { summarizeEvidence, uncheckedWork } from './evidence-summary.ts';
+import { resultMessages } from '#domain/task/user-messages.ts';
+import { currentReview } from './approvals.ts';
+import { summarizeEvidence } from './evidence-summary.ts';
 import { commandText } from './evidence-text.ts';
 import {
   byImportance,
@@ -16,18 +19,14 @@ import {
   findingGroup,
   findingProvenance,
   findingRating,
-  isOlderRisk,
   isUrgentFinding,
 } from './finding-text.ts';
-import { describeReading } from './fixed-issues.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
-import { readInstructionNote } from './instruction-note.ts';
-import { describeEvidence, formatCommits, listItemRows, listSharedCommitRows } from './item-report.ts';
-import { listUnprovenLines } from './proof-text.ts';
-import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
+import { describeEvidence, formatCommits, listItemRows } from './item-report.ts';
+import { unprovenText } from './proof-text.ts';
+import { deriveReport, type Fact, type Report, type ReportContext } from './report-facts.ts';
 import { markOf, type ReportedTask, type ReportRow } from './report-row.ts';
 import { isCheckedEarlier } from './run-result.ts';
-import { findItemWait, type ReportedRun } from './waiting-items.ts';
 
 /** A list of a report. It is never empty. */
 export interface ReportSection {
@@ -57,7 +56,7 @@ export interface ReportSection {
 export type ReportList = Omit<ReportSection, 'key'> & Partial<Pick<ReportSection, 'key'>>;
 
 /** The sections of a report. A surface puts the run's state before them, and its evidence after `problems`. */
-export interface ReportParts {
+export interface LongReport {
   /** The items of a backlog that need the user. They come first, and are never shortened. */
   readonly open: readonly ReportSection[];
   /** The other items. */
@@ -73,45 +72,25 @@ export interface ReportParts {
 /** The most notes of second passes that a report shows unfolded. */
 const MAX_UNFOLDED_NOTES = 5;
 
-interface ReportContext {
-  /** Without it, no item waits for more budget, and none is marked as landed. */
-  readonly run?: ReportedRun | undefined;
-  /** The notices of the merge queue, for a surface that does not show them elsewhere. */
-  readonly notices?: readonly string[] | undefined;
-  /** Present if anyone may read the report. It then only counts the older faults of security. */
-  readonly isPublic?: true;
-}
+/** The most tasks or items that one row names. More would not fit on its line. */
+const MAX_NAMED = 3;
 
-export function reportParts(
-  goal: GoalJson | undefined,
-  tasks: readonly ReportedTask[],
-  { isPublic, notices = [], run }: ReportContext = {},
-): ReportParts {
-  const { assumptions = [], isInRepair, items = [] } = goal ?? {};
-  const all = byImportance(listResultFindings(goal, tasks));
-  const findings = all.filter((one) => !(isPublic && isOlderRisk(one)));
-  const hidden = describeOlderRisks(all.filter((one) => !findings.includes(one) && isOpenFinding(one)).length);
-  const kept = withoutRemovedWork(goal, tasks);
-  const group = (key: FindingGroup) => findings.filter((one) => findingGroup(one) === key).map(findingRow);
-  const withVerdict = (...verdicts: readonly ReportRow['status'][]) =>
+export function writeLongReport(report: Report): LongReport {
+  const { closedFindings, facts, goal, tasks } = report;
+  const { assumptions = [], isInRepair } = goal ?? {};
+  const placed = [...facts.flatMap(placeFact), ...closedFindings.map(placeFinding)];
+  const group = (key: PlacedRow['key']) => placed.flatMap((one) => (one.key === key ? one.row : []));
+  const withVerdict = (verdict: ReportRow['status']) =>
     plainCriteria(goal)
-      .filter((one) => !one.isExempt && verdicts.includes(one.status))
+      .filter((one) => !one.isExempt && one.status === verdict)
       .map(criterionRow);
   const age = isCheckedEarlier(goal) ? ', as checked on an earlier result' : '';
   const overridden = messagedTasks(tasks).length > 0 ? ' (later messages override the plan)' : '';
   const criteriaThat = (words: string) => (count: number) =>
     `${count} ${count === 1 ? 'criterion' : 'criteria'} ${words}`;
-  const gaps = listGaps(goal, kept, notices);
-  const notes = secondPassNotes(kept);
+  const notes = group('second-pass');
   const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
-  const runId = tasks[0]?.runId ?? 'RUN';
-  const waits = new Map(items.map((item) => [item, findItemWait(item, { run, runId: item.run ?? runId, tasks })]));
-  const rows = listItemRows(items, {
-    findings,
-    runId,
-    waits,
-    marksLanded: run !== undefined && run.result?.into == null,
-  });
+  const rows = listItemRows(report);
   const exempt = plainCriteria(goal).filter(({ isExempt }) => isExempt);
   return {
     open: section(
@@ -125,20 +104,20 @@ export function reportParts(
       rows.filter(({ needsUser }) => !needsUser),
     ),
     problems: [
-      ...section(
-        'issues',
-        'issues on GitHub',
-        describeReading(goal?.issues, items).map((text) => ({ text, isUrgent: true })),
-      ),
-      ...section('unmet', `criteria not met${age}${overridden}`, withVerdict('unmet', 'blocked')),
+      ...section('issues', 'issues on GitHub', group('issues')),
+      ...section('unmet', `criteria not met${age}${overridden}`, group('unmet')),
       ...section('defects', `still wrong${isInRepair ? ', while a repair is in progress' : age}`, group('defects')),
-      ...section('abandoned', 'repairs that are not in the result', abandonedRepairs(tasks)),
+      ...section('abandoned', 'repairs that are not in the result', group('abandoned')),
       ...section('behavior', `changes for existing users${age}`, group('behavior')),
-      ...section('instructions', 'changed instructions for agents', changedInstructions(kept)),
-      ...section('undivided', 'items that share a commit', listSharedCommitRows(items, kept)),
-      ...section('serious', 'serious older faults', [...group('serious'), ...hidden.map((text) => ({ text }))]),
+      ...section('instructions', 'changed instructions for agents', group('instructions')),
+      ...section('undivided', 'items that share a commit', group('undivided')),
+      ...section('serious', 'serious older faults', group('serious')),
     ],
-    unchecked: section('unchecked', 'not checked', [...gaps, ...shownNotes]),
+    unchecked: section('unchecked', 'not checked', [
+      ...countMissingChecks(report),
+      ...group('unchecked'),
+      ...shownNotes,
+    ]),
     messages: listUserMessages(tasks),
     folded: [
       ...fold('unchecked', (count) => `${count} notes on what was not searched`, foldedNotes),
@@ -170,7 +149,7 @@ export function reportSections(
   tasks: readonly ReportedTask[],
   context?: ReportContext,
 ): readonly ReportSection[] {
-  const { backlog, folded, open, problems, unchecked } = reportParts(goal, tasks, context);
+  const { backlog, folded, open, problems, unchecked } = writeLongReport(deriveReport(goal, tasks, context));
   const { totals, verified } = summarizeEvidence(tasks);
   const commands = verified.map((one) => `verified ${one.tasks} with ${commandText(one.command)}: ${one.tests}`);
   const evidence = [...commands, ...totals].map((text) => ({ text }));
@@ -245,22 +224,80 @@ function criterionRow({ id, outcome, ...verdict }: GoalJson['criteria'][number])
   };
 }
 
-function listGaps(
-  goal: GoalJson | undefined,
-  kept: readonly ReportedTask[],
-  notices: readonly string[],
-): readonly ReportRow[] {
-  const { items = [], uncheckedCi = [] } = goal ?? {};
-  const texts = [uncheckedWork(kept), listUnprovenLines(items), uncheckedCi, notices.filter(namesChangedFiles)];
-  return texts.flat().map((text) => ({ text, isUrgent: true }));
+/** A row, and its list. The notes of second passes are part of `unchecked`, unless there are so many that they are folded. */
+interface PlacedRow {
+  readonly key: ReportSection['key'] | 'second-pass';
+  readonly row: ReportRow;
 }
 
-/** What each second pass has not searched, or why there was none. */
-function secondPassNotes(tasks: readonly ReportedTask[]): readonly ReportRow[] {
-  return tasks.filter(isInResult).flatMap(({ id: label, secondPass: pass }) => {
-    if (pass?.state === 'not-done') return { label, text: `no second pass: ${pass.reason}` };
-    return pass?.state === 'done' && pass.notSearched ? { label, text: `not searched: ${pass.notSearched}` } : [];
+function placeFinding(finding: Finding): PlacedRow {
+  return { key: findingGroup(finding), row: findingRow(finding) };
+}
+
+/** The row of a fact. Empty if the long form has the fact in another way. */
+function placeFact(fact: Fact): readonly PlacedRow[] {
+  const place = (key: PlacedRow['key'], row: ReportRow) => [
+    { key, row: { ...row, ...(fact.rank === 'urgent' && key !== 'second-pass' && { isUrgent: true }) } },
+  ];
+  switch (fact.kind) {
+    case 'finding':
+      return [placeFinding(fact.finding)];
+    case 'hidden-risks':
+      return place('serious', { text: describeOlderRisks(fact.count) });
+    case 'unmet-criterion':
+      return place('unmet', criterionRow(fact.criterion));
+    case 'changed-issue':
+      return place('issues', { text: fact.text });
+    case 'changed-instructions':
+      return place('instructions', { label: bareId(fact.task.id), text: fact.files });
+    case 'abandoned-repair': {
+      const { branch, id, reason } = fact.task;
+      const kept = branch === null ? '' : `; its work is kept on ${branch}, or uncommitted in its worktree`;
+      return place('abandoned', { label: bareId(id), text: reason + kept });
+    }
+    case 'shared-commit': {
+      const { commit, items, task, whyUndivided: why } = fact;
+      const ids = items.map(({ id }) => id);
+      const names = listText(ids, MAX_NAMED);
+      const text = why ? `${names} could not be divided: ${why}` : `${commit.slice(0, 8)} has work on ${names}`;
+      return place('undivided', { label: bareId(task.id), text });
+    }
+    case 'unproven':
+      return place('unchecked', { text: unprovenText(fact.items, fact.outcome) });
+    case 'unchecked-ci':
+    case 'changed-files':
+      return place('unchecked', { text: fact.text });
+    case 'no-second-pass':
+      return fact.reason ? place('second-pass', { label: fact.task.id, text: `no second pass: ${fact.reason}` }) : [];
+    case 'unsearched':
+      return place('second-pass', { label: fact.task.id, text: `not searched: ${fact.text}` });
+    // `countMissingChecks` has the first two, the evidence of the task the next two, and the verdict on the goal the others.
+    case 'unverified':
+    case 'limited-review':
+    case 'changed-tests':
+    case 'weakened':
+    case 'untried':
+    case 'untried-criterion':
+      return [];
+  }
+}
+
+/** One row for each check that tasks have lacked, with their count. It names them unless they are all. */
+function countMissingChecks({ facts, work }: Report): readonly ReportRow[] {
+  const lacks = facts.flatMap((fact) => ('task' in fact ? { check: nameMissingCheck(fact), id: fact.task.id } : []));
+  return [...Map.groupBy(lacks, ({ check }) => check)].flatMap(([check, some]) => {
+    const ids = some.map(({ id }) => id);
+    const names = ids.length < work.length ? ` (${listText(ids, MAX_NAMED)})` : '';
+    return check === undefined ? [] : { text: `${counted(ids.length, 'task')} ${check}${names}`, isUrgent: true };
   });
+}
+
+function nameMissingCheck(fact: Fact): string | undefined {
+  if (fact.kind === 'unverified') return 'not verified: no verify command was set';
+  if (fact.kind === 'unsearched') return 'had a second pass that left parts unsearched';
+  if (fact.kind === 'limited-review') return `had ${fact.limit}`;
+  if (fact.kind !== 'no-second-pass') return undefined;
+  return currentReview(fact.task) ? 'had no second pass' : 'searched by no one before the merge';
 }
 
 function listUserMessages(tasks: readonly ReportedTask[]): readonly ReportList[] {
@@ -270,22 +307,6 @@ function listUserMessages(tasks: readonly ReportedTask[]): readonly ReportList[]
     ...(inReplyTo && { evidence: `in reply to ${inReplyTo}` }),
   }));
   return items.length === 0 ? [] : [{ heading: 'messages that override the plan', items }];
-}
-
-function changedInstructions(tasks: readonly ReportedTask[]): readonly ReportRow[] {
-  return tasks.filter(isInResult).flatMap(({ id, notes }) => {
-    const text = readInstructionNote(notes);
-    return text === undefined ? [] : { label: bareId(id), text, isUrgent: true };
-  });
-}
-
-function abandonedRepairs(tasks: readonly ReportedTask[]): readonly ReportRow[] {
-  return tasks
-    .filter(({ abandoned, role }) => abandoned && role === undefined)
-    .map(({ branch, id, reason }) => ({
-      label: bareId(id),
-      text: branch === null ? reason : `${reason}; its work is kept on ${branch}, or uncommitted in its worktree`,
-    }));
 }
 
 function planChanges(tasks: readonly ReportedTask[]): readonly ReportRow[] {

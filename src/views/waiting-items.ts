@@ -1,6 +1,7 @@
 /** Why an item of a backlog cannot progress without the user, and the command that continues it. */
 
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState } from '#domain/item/item-state.ts';
 import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { choicesOf, isHeldBack, waitsForPerson } from '#domain/task/decision.ts';
 import { bareId } from '#domain/task/task-id.ts';
@@ -10,13 +11,14 @@ import type { ReportedTask } from './report-row.ts';
 /** The fields of a run that say whether its items wait, and whether some have landed. */
 export type ReportedRun = Pick<RunJson, 'budget' | 'id' | 'pulls' | 'result' | 'state'>;
 
-/** What holds an item up. Items with the same `step` wait for the same thing. */
+/** What holds an item up. Items with the same `command` wait for the same thing. */
 export interface ItemWait {
-  /** `task prices`, or `more budget`. */
-  readonly subject: string;
+  /** The task that waits for a decision. Absent if the budget is exhausted. */
+  readonly task?: ReportedTask;
   readonly reason: string;
-  /** The purpose of a command, and the command. */
-  readonly step: string;
+  /** What the command is for, such as `to approve it`. */
+  readonly purpose: string;
+  readonly command: string;
 }
 
 /** What `item` of the run `runId` waits for. Undefined if it can progress, or has an outcome. */
@@ -29,11 +31,12 @@ export function findItemWait(
   }: { readonly run: ReportedRun | undefined; readonly runId: string; readonly tasks: readonly ReportedTask[] },
 ): ItemWait | undefined {
   const isOwn = run?.id === runId;
-  if ((item.state !== 'pending' && item.delivery !== 'to-take-out') || (isOwn && hasEnded(run.state))) return undefined;
+  const { delivery, is } = itemState(item);
+  if ((is !== 'pending' && delivery !== 'to-take-out') || (isOwn && hasEnded(run.state))) return undefined;
   const left = tasks.filter((task) => task.runId === runId && task.state !== 'completed');
   const needed = new Set(
     left.filter(({ id, takesOut }) =>
-      item.state === 'pending' ? item.tasks.includes(bareId(id)) : takesOut?.includes(item.id),
+      is === 'pending' ? item.tasks.includes(bareId(id)) : takesOut?.includes(item.id),
     ),
   );
   // The set grows during the loop.
@@ -42,8 +45,8 @@ export function findItemWait(
     for (const other of left) if (task.dependsOn.includes(other.id)) needed.add(other);
   }
   if (!isOwn || run.state === 'running' || run.budget.exhausted === null) return undefined;
-  const step = `to continue: raft-manager ${resumeArguments(run)}`;
-  return { subject: 'more budget', reason: `the budget is exhausted: ${run.budget.exhausted}`, step };
+  const command = `raft-manager ${resumeArguments(run)}`;
+  return { reason: `the budget is exhausted: ${run.budget.exhausted}`, purpose: 'to continue', command };
 }
 
 /** The waits of the tasks of `run` that do work, also of those without an item. */
@@ -54,12 +57,11 @@ export function listTaskWaits(tasks: readonly ReportedTask[], run: ReportedRun |
 }
 
 function describeTaskWait(task: ReportedTask, runId: string): ItemWait {
-  const subject = `task ${bareId(task.id)}`;
   // The reason of such a task may quote its agent, and a report may become public.
   const reason = isHeldBack(task) ? 'its changes are held back, and may contain a secret' : task.reason;
   const [purpose, verb, text = ''] = suggestDecision(task);
-  const step = `to ${purpose}: raft-manager task ${verb} ${runId}/${bareId(task.id)}${text}`;
-  return { subject, reason: `${bareId(task.id)} (${task.state}): ${reason}`, step };
+  const command = `raft-manager task ${verb} ${runId}/${bareId(task.id)}${text}`;
+  return { task, reason: `${bareId(task.id)} (${task.state}): ${reason}`, purpose: `to ${purpose}`, command };
 }
 
 /** The decision that deals with the cause. It is never the approval of content that is held back. */

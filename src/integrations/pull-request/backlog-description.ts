@@ -7,11 +7,14 @@ import type { GoalJson } from '#domain/goal/goal.ts';
 import { isFixedItem } from '#domain/item/fixed.ts';
 import { itemState } from '#domain/item/item-state.ts';
 import { type DescribedPull, writeItemMessage } from '#views/closing/item-message.ts';
-import { type ClosedBacklog, writeClosingMessage } from '#views/closing/message.ts';
+import { type MessageContext, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
 import type { IssueRow } from '#views/closing/table.ts';
 import type { Markup } from '#views/markup.ts';
+import { deriveReport } from '#views/report-facts.ts';
+import type { ReportedTask } from '#views/report-row.ts';
 import type { ClosingRow } from '#views/task-rows.ts';
+import type { ReportedRun } from '#views/waiting-items.ts';
 import { isWithoutItem } from '#work/worktree/record/task-commits.ts';
 import { foldedBlock, headedBlock, type Room } from './blocks.ts';
 import { markdownProse } from './text.ts';
@@ -21,23 +24,30 @@ const MAX_CHANGE_CHARS = 160;
 /** The longest subject in a title, for which GitHub allows 256 characters. */
 const MAX_SUBJECT_CHARS = 200;
 
+interface Backlog extends Pick<MessageContext, 'subjects' | 'usage'> {
+  readonly goal: GoalJson;
+  readonly tasks: readonly ReportedTask[];
+  readonly run?: ReportedRun | undefined;
+  readonly pull?: DescribedPull | undefined;
+}
+
 /** The blocks of the message, and those that are folded below it. The table takes its room first, because it closes the issues. */
 export function describeBacklog(
-  backlog: ClosedBacklog & { readonly pull?: DescribedPull | undefined },
+  { goal, pull, run, subjects, tasks, usage }: Backlog,
   { markup: given, room }: { readonly markup: Markup; readonly room: Room },
 ): Readonly<Record<'folded' | 'message', readonly string[]>> {
   const markup = { ...given, text: (words: string) => markdownProse(words, MAX_STATEMENT_CHARS) };
-  const { pull } = backlog;
+  const report = deriveReport(goal, tasks, { run, isPublic: true });
   const { firstLines, lists, notes, table } = pull
-    ? writeItemMessage({ ...backlog, pull }, markup)
-    : writeClosingMessage({ ...backlog, isPublic: true }, markup);
+    ? writeItemMessage(report, pull, markup)
+    : writeClosingMessage(report, { pulls: run?.pulls, subjects, usage, isOnPullRequest: true }, markup);
   // A merged pull request has closed its issues, and the maintainer may have reopened them since.
-  const wasMerged = backlog.tasks.some(({ mergedIn }) => mergedIn);
-  const rows = table.map((row) => toTableRow(row, { goal: backlog.goal, markup, wasMerged }));
+  const wasMerged = tasks.some(({ mergedIn }) => mergedIn);
+  const rows = table.map((row) => toTableRow(row, { goal, markup, wasMerged }));
   const first = room.take(firstLines, 0.2).join('\n\n');
   const listed = room.takeClosing(rows, 0.5);
   const blocks = lists.flatMap(({ heading, items }) => {
-    const texts = items.map(({ notes: steps = [], text }) => [text, ...steps].join('\n  - '));
+    const texts = items.map(({ notes: commands = [], text }) => [text, ...commands].join('\n  - '));
     return heading === '' ? texts : headedBlock(heading, room.list(texts, 0.5));
   });
   const [lines, smaller] = [[...TABLE_HEAD, ...listed], foldedBlock('Smaller notes', room.list(notes, 0.5))];

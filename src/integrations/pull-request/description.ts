@@ -10,7 +10,8 @@ import { costText, type Usage } from '#domain/task/usage.ts';
 import type { DescribedPull } from '#views/closing/item-message.ts';
 import { goalHeadline, goalTitle } from '#views/goal-report.ts';
 import type { Markup } from '#views/markup.ts';
-import { type ReportSection, reportParts } from '#views/report.ts';
+import { type ReportSection, writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { markOf, type ReportRow } from '#views/report-row.ts';
 import {
   type ClosingRow,
@@ -139,7 +140,7 @@ function taskBlocks(work: Work, { markup, room }: Page): readonly string[] {
   const { goal } = work;
   const tasks = work.tasks.filter(({ role }) => role === undefined);
   const kept = tasks.filter(({ revertedBy }) => revertedBy === undefined);
-  const { folded, problems, unchecked } = reportParts(goal, work.tasks, { ...work, isPublic: true });
+  const { folded, problems, unchecked } = writeLongReport(deriveReport(goal, work.tasks, { ...work, isPublic: true }));
   const brief = ({ heading, items: rows, key }: ReportSection): readonly string[] =>
     headedBlock(
       heading,

@@ -11,6 +11,7 @@ import { nameItems } from '#views/closing/names.ts';
 import type { Markup } from '#views/markup.ts';
 import { describePendingReverts } from '#views/pending-reverts.ts';
 import type { ReportList } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import type { ReportedTask } from '#views/report-row.ts';
 import { readMessages } from '#work/worktree/record/task-commits.ts';
 import type { ReadContext } from '../record/context.ts';
@@ -36,7 +37,8 @@ export function closingMessageOf(
   const { goal } = run;
   if (goal?.items === undefined) return undefined;
   const { usage } = wholeCostOf(run).total;
-  const message = writeClosingMessage({ goal, run, subjects, tasks, usage, place: describePlace(run) }, PLAIN);
+  const context = { place: describePlace(run), pulls: run.pulls, subjects, usage };
+  const message = writeClosingMessage(deriveReport(goal, tasks, { run }), context, PLAIN);
   const pending = describePendingReverts(run).map((clause) => `Not reverted yet: ${clause}`);
   return { ...message, firstLines: message.firstLines.toSpliced(1, 0, ...pending) };
 }

@@ -1,32 +1,24 @@
 /** The first lines of the closing message: what is done, where it is, and what has verified it. */
 
 import { counted } from '#base/values/text.ts';
-import type { GoalJson } from '#domain/goal/goal.ts';
 import type { ItemJson } from '#domain/item/item.ts';
-import { isInResult } from '#domain/task/user-messages.ts';
+import { hasState, type ItemState, isClaimed } from '#domain/item/item-state.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
-import { commandText, countPassed, countUnpassed, isUnverified } from '../evidence-text.ts';
-import { isClaimed } from '../item-report.ts';
+import { commandText, countPassed, countUnpassed } from '../evidence-text.ts';
 import type { Markup } from '../markup.ts';
-import type { ReportedTask } from '../report-row.ts';
+import type { Report, ReportedItem } from '../report-facts.ts';
 import { isCheckedEarlier } from '../run-result.ts';
 import { nameItems } from './names.ts';
 
-interface Outcome {
-  readonly goal: GoalJson;
-  readonly tasks: readonly ReportedTask[];
-  /** The items that get no further without the user. */
-  readonly waiting: readonly ItemJson[];
-  /** The items that are left out, and whose issues the user has closed. */
-  readonly dismissed: readonly ItemJson[];
-  /** Where the commits are, as the end of the first sentence. */
-  readonly place: string;
-}
-
-export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outcome, markup: Markup): readonly string[] {
-  const { acceptedBy, isInRepair, items = [] } = goal;
-  const inState = (...states: readonly ItemJson['state'][]) =>
-    items.filter((item) => states.includes(item.state) && !waiting.includes(item) && !dismissed.includes(item));
+/** `place` says where the commits are, as the end of the first sentence. */
+export function listFirstLines(report: Report, place: string, markup: Markup): readonly string[] {
+  const { goal } = report;
+  const { acceptedBy, isInRepair, items = [] } = goal ?? {};
+  const select = (has: (one: ReportedItem) => boolean) => report.items.filter(has).map(({ item }) => item);
+  const waiting = select(({ isDismissed, needsUser }) => needsUser && !isDismissed);
+  const dismissed = select(({ isDismissed }) => isDismissed);
+  const inState = (...states: readonly ItemState['is'][]) =>
+    select(({ item, needsUser }) => hasState(item, ...states) && !needsUser);
   const done = inState('done');
   const commits = new Set(
     done.flatMap((item) => [...(item.commits ?? []), ...(item.needs ?? [])].map(({ commit }) => commit)),
@@ -37,7 +29,7 @@ export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outco
   const others = [
     ...say(waiting, 'needs you', 'need you'),
     ...say(dismissed, 'is no longer wanted', 'are no longer wanted'),
-    ...say(inState('unmet'), 'is not done', 'are not done'),
+    ...say(inState('unmet', 'to-take-out'), 'is not done', 'are not done'),
     ...say(inState('pending'), 'is unfinished', 'are unfinished'),
     ...say(inState('reverted'), 'was reverted', 'were reverted'),
     ...listSharing(done).flatMap((some) => say(some, 'share a commit')),
@@ -56,7 +48,7 @@ export function listFirstLines({ dismissed, goal, place, tasks, waiting }: Outco
     isInRepair && 'A repair is in progress.',
     acceptedBy && `${markup.text(acceptedBy)} has accepted the result as it is.`,
   ].filter(Boolean);
-  const verified = done.length === 0 ? [] : listVerifications(tasks, markup);
+  const verified = done.length === 0 ? [] : listVerifications(report, markup);
   const first = commits === 0 ? `${count}.` : `${count}, in ${counted(commits, 'commit')}${place}`;
   return [first, others.join(' '), ...verified, doubts.join(' ')].filter(Boolean);
 }
@@ -69,9 +61,9 @@ function listSharing(items: readonly ItemJson[]): readonly (readonly ItemJson[])
   return [...distinct.values()].filter(({ length }) => length > 1);
 }
 
-function listVerifications(tasks: readonly ReportedTask[], markup: Markup): readonly string[] {
+function listVerifications({ facts, tasks }: Report, markup: Markup): readonly string[] {
   const { verified } = summarizeEvidence(tasks);
-  const isMissing = tasks.some((task) => isInResult(task) && isUnverified(task));
+  const isMissing = facts.some(({ kind }) => kind === 'unverified');
   const missing = `${verified.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`;
   return [
     ...verified.map((group) => `${markup.code(commandText(group.command))} passes${describeCounts(group)}.`),

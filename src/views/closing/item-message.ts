@@ -3,10 +3,12 @@
 import { counted, shortened } from '#base/values/text.ts';
 import { listMergedCommits } from '#domain/item/division.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { hasState, isClaimed } from '#domain/item/item-state.ts';
 import type { ItemPull } from '#domain/item/pulls.ts';
 import type { Markup } from '../markup.ts';
 import { proofText } from '../proof-text.ts';
-import { type ClosedBacklog, type ClosingMessage, formatRemark, listRemarkSections, toLists } from './message.ts';
+import type { Report } from '../report-facts.ts';
+import { type ClosingMessage, formatRemark, listFactSections, toLists } from './message.ts';
 import { nameItems, withItemNames } from './names.ts';
 import { chooseRows, listRemarks } from './remarks.ts';
 import { listIssueRows } from './table.ts';
@@ -20,20 +22,18 @@ const MAX_BODY_CHARS = 1_200;
 const MAX_EVIDENCE_CHARS = 300;
 const TRAILERS = /^(?:[\w-]+: .*\n?)+$/;
 
-export function writeItemMessage(
-  { goal, pull, tasks }: Pick<ClosedBacklog, 'goal' | 'tasks'> & { readonly pull: DescribedPull },
-  given: Markup,
-): ClosingMessage {
-  const { items: all = [] } = goal;
+export function writeItemMessage(report: Report, pull: DescribedPull, given: Markup): ClosingMessage {
+  const { facts, tasks } = report;
+  const all = report.items.map(({ item }) => item);
   const markup = { ...given, text: (words: string) => given.text(withItemNames(words, all)) };
-  const items = all.filter(({ id }) => pull.items.includes(id));
-  const remarks = listRemarks(goal, tasks).filter(({ topic }) => topic !== 'older-risk');
-  const { minor, rows } = chooseRows(
-    remarks.filter((remark) => remark.items.some((id) => pull.items.includes(id))),
-    tasks,
+  // What the run has landed or waits for is no concern of this pull request.
+  const items = report.items.flatMap((one) =>
+    pull.items.includes(one.item.id) ? { ...one, hasLandedEarly: false, wait: undefined } : [],
   );
-  const unnamed = remarks.filter((one) => one.items.length === 0 && !one.isMinor && one.topic !== 'older');
-  const done = items.filter(({ state }) => state === 'done');
+  const own = facts.filter((fact) => listRemarks([fact])[0]?.items.some((id) => pull.items.includes(id)));
+  const { minor, rows } = chooseRows(own, tasks);
+  const unnamed = listRemarks(facts).filter((one) => one.items.length === 0 && !one.isMinor && one.topic !== 'older');
+  const done = items.flatMap(({ item }) => (hasState(item, 'done') ? item : []));
   const tests = listChecks(done, {
     markup,
     tasks: tasks.filter((task) => listMergedCommits(task).some((id) => pull.messages.has(id))),
@@ -48,23 +48,27 @@ export function writeItemMessage(
       ),
     ],
     lists: toLists([
-      ...listRemarkSections(rows, { items: all, markup, tests }),
+      ...listFactSections(
+        rows,
+        tests.map((text) => ['tests', text]),
+        { items: all, markup },
+      ),
       ['', unnamed.length === 0 ? [] : [others]],
     ]),
     notes: minor.map((row) => formatRemark(row, { items: all, markup })),
-    table: listIssueRows(items, { marksLanded: false, pulls: [pull], subjects, waits: new Map() }),
+    table: listIssueRows(items, { pulls: [pull], subjects }),
   };
 }
 
 /** What has checked the `done` items of a pull request, whose commits are from `tasks`. */
 function listChecks(
   done: readonly ItemJson[],
-  { markup, tasks }: Pick<ClosedBacklog, 'tasks'> & { readonly markup: Markup },
+  { markup, tasks }: Pick<Report, 'tasks'> & { readonly markup: Markup },
 ): readonly string[] {
   const commands = [...new Set(tasks.flatMap(({ evidence }) => evidence?.verification?.command ?? []))].map(
     markup.code,
   );
-  const isJudged = done.length > 0 && done.every(({ evidence }) => evidence !== undefined);
+  const isJudged = done.length > 0 && !done.some(isClaimed);
   const lead = (item: ItemJson): string => (done.length > 1 ? `${nameItems([item], markup)}: ` : '');
   return [
     ...done.flatMap((item) => (item.tests ? lead(item) + markup.text(proofText(item.tests)) : [])),

@@ -1,45 +1,41 @@
 /** The sections of the closing message about what gets no further without the user. */
 
 import { oneLine } from '#base/values/text.ts';
-import { ACCEPTING_ANSWER, type ItemJson, takesFollowUp } from '#domain/item/item.ts';
+import { ACCEPTING_ANSWER, type ItemJson } from '#domain/item/item.ts';
+import { hasState, itemState, takesFollowUp } from '#domain/item/item-state.ts';
 import type { Markup } from '../markup.ts';
-import { isTakenOut } from '../removed-work.ts';
+import type { Report } from '../report-facts.ts';
 import type { ReportRow } from '../report-row.ts';
-import type { ItemWait } from '../waiting-items.ts';
 import { nameItems } from './names.ts';
 
 const MAX_SENTENCES = 3;
 
 /** One row for each thing that is waited for, with its items and its command. */
-export function listWaitRows(
-  waits: readonly (readonly [ItemJson | undefined, ItemWait])[],
-  markup: Markup,
-): readonly ReportRow[] {
-  return [...new Map(waits.map(([, wait]) => [wait.step, wait])).values()].map(({ reason, step, subject }) => {
-    const items = waits.flatMap(([item, wait]) => (item !== undefined && wait.step === step ? item : []));
-    const names = items.map((item) => `${nameItems([item], markup)} (${markup.text(item.title)})`);
-    const verb = `${names.join(', ')} ${items.length === 1 ? 'waits' : 'wait'}`;
+export function listWaitRows({ items, taskWaits }: Report, markup: Markup): readonly ReportRow[] {
+  const waits = [...items.flatMap(({ wait }) => wait ?? []), ...taskWaits];
+  return [...new Map(waits.map((wait) => [wait.command, wait])).values()].map(({ command, purpose, reason, task }) => {
+    const names = items.flatMap(({ item, wait }) =>
+      wait?.command === command ? `${nameItems([item], markup)} (${markup.text(item.title)})` : [],
+    );
+    const verb = `${names.join(', ')} ${names.length === 1 ? 'waits' : 'wait'}`;
     // The reason of a task begins with its id.
-    const start = items.length === 0 ? 'Task ' : `${verb}${subject.startsWith('task ') ? ' for task ' : ': '}`;
-    const notes = [step.replace(/raft-manager .*/, markup.command)];
-    return { text: start + markup.text(reason), notes };
+    const start = names.length === 0 ? 'Task ' : `${verb}${task ? ' for task ' : ': '}`;
+    return { text: start + markup.text(reason), notes: [`${purpose}: ${markup.command(command)}`] };
   });
 }
 
 /** One row for each item that is open or was left out, and the line that says how to answer. */
 export function listQuestions(
-  all: readonly ItemJson[],
-  {
-    isOnPullRequest,
-    markup,
-    runId,
-  }: { readonly isOnPullRequest: true | undefined; readonly markup: Markup; readonly runId: string },
+  { items: all, runId }: Report,
+  { isOnPullRequest, markup }: { readonly isOnPullRequest: true | undefined; readonly markup: Markup },
 ): { readonly rows: readonly string[]; readonly advice: readonly string[] } {
-  const items = all.filter(takesFollowUp).toSorted((a, b) => Number(b.state === 'open') - Number(a.state === 'open'));
+  const items = all
+    .flatMap(({ isDismissed, item }) => (takesFollowUp(item) && !isDismissed ? item : []))
+    .toSorted((a, b) => Number(hasState(b, 'open')) - Number(hasState(a, 'open')));
   const rows = items.map((item) => {
-    const { evidence, of, reason, state, title } = item;
-    const outcome = state === 'open' ? '' : isTakenOut(item) ? ' was taken out' : ' was not done';
-    const said = state === 'open' ? (reason ?? (of && `It waits for ${of}.`)) : (evidence ?? reason);
+    const [{ of, reason, title }, { evidence, is }] = [item, itemState(item)];
+    const outcome = is === 'open' ? '' : is === 'taken-out' ? ' was taken out' : ' was not done';
+    const said = is === 'open' ? (reason ?? (of && `It waits for ${of}.`)) : (evidence ?? reason);
     return `${nameItems([item], markup)} (${markup.text(title)})${outcome}${said ? `: ${markup.text(briefly(said))}` : '.'}`;
   });
   const [first] = items;

@@ -1,15 +1,13 @@
-/** What the closing message of a backlog may say about its findings, its changed tests and what was not checked. */
+/** The remarks of a closing message: the facts whose rows a model may choose and merge, such as findings and changed tests. */
 
 import { sha256Of } from '#base/shell/digest.ts';
 import { asData, listText } from '#base/values/text.ts';
-import { type Finding, isGap, isOpenFinding } from '#domain/findings/finding.ts';
-import type { GoalJson } from '#domain/goal/goal.ts';
+import type { Finding } from '#domain/findings/finding.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import type { EarlierTests } from '#domain/task/evidence.ts';
 import { bareId } from '#domain/task/task-id.ts';
-import { isInResult } from '#domain/task/user-messages.ts';
-import { byImportance, findingRating } from '../finding-text.ts';
-import { listItemsOf } from '../item-report.ts';
-import { listResultFindings, withoutRemovedWork } from '../removed-work.ts';
+import { findingRating, isSuspected } from '../finding-text.ts';
+import type { Fact } from '../report-facts.ts';
 import type { ReportedTask } from '../report-row.ts';
 
 /** The subjects by which remarks are grouped, in the order in which the message shows them. */
@@ -39,17 +37,15 @@ export interface Remark extends RemarkRow {
 const MAX_FEW_FINDINGS = 5;
 const MAX_NAMED_TESTS = 5;
 
-/** The remarks on the result of a backlog, the worst first. */
-export function listRemarks(goal: GoalJson, tasks: readonly ReportedTask[]): readonly Remark[] {
-  const { items = [] } = goal;
-  const findings = byImportance(listResultFindings(goal, tasks).filter(isOpenFinding));
-  const kept = withoutRemovedWork(goal, tasks).filter(isInResult);
-  return [...findings.map((finding) => toRemark(finding, items)), ...kept.flatMap((task) => listNotes(task, items))];
+/** The remarks among `facts`, in their order. */
+export function listRemarks(facts: readonly Fact[]): readonly Remark[] {
+  return facts.flatMap((fact) => toRemark(fact) ?? []);
 }
 
-/** Whether the remarks have so few findings that nothing needs to be chosen or merged. */
-export function hasFewFindings(remarks: readonly Remark[]): boolean {
-  return remarks.filter(({ rating }) => rating !== undefined).length <= MAX_FEW_FINDINGS;
+/** Whether there are so few findings that nothing needs to be chosen or merged. */
+export function hasFewFindings(facts: readonly Fact[]): boolean {
+  const counts = facts.map((fact) => (fact.kind === 'hidden-risks' ? fact.count : Number(fact.kind === 'finding')));
+  return counts.reduce((sum, count) => sum + count, 0) <= MAX_FEW_FINDINGS;
 }
 
 /** The identity of a remark, which changes with its words, its items, its rating and its state. */
@@ -62,10 +58,10 @@ export function fingerprintOf({ items, rating, text, topic }: Remark): string {
  * them has changed. Any other remark that is not minor has a row in its own words.
  */
 export function chooseRows(
-  remarks: readonly Remark[],
+  facts: readonly Fact[],
   tasks: readonly ReportedTask[],
 ): { readonly rows: readonly RemarkRow[]; readonly minor: readonly Remark[] } {
-  const left = new Map(remarks.map((remark) => [fingerprintOf(remark), remark]));
+  const left = new Map(listRemarks(facts).map((remark) => [fingerprintOf(remark), remark]));
   const digests = tasks.flatMap(({ digest, runId }) => (digest ? [[runId, digest] as const] : []));
   const latest = new Map(digests.toSorted(([, one], [, other]) => one.verdict - other.verdict));
   const written = [...latest.values()]
@@ -75,22 +71,39 @@ export function chooseRows(
       if (covered[0] === undefined || covered.length < covers.length) return [];
       for (const key of covers) left.delete(key);
       const items = [...new Set(covered.flatMap((remark) => remark.items))];
-      return [{ topic: covered[0].topic, text, items, isSuspected: covered.every(({ isSuspected }) => isSuspected) }];
+      return [{ topic: covered[0].topic, text, items, isSuspected: covered.every((one) => one.isSuspected) }];
     });
-  const isFew = hasFewFindings(remarks);
+  const isFew = hasFewFindings(facts);
   const isShown = ({ isMinor, rating }: Remark): boolean => !isMinor || (isFew && rating !== undefined);
   const own = [...left.values()];
   return { rows: [...written, ...own.filter(isShown)], minor: own.filter((remark) => !isShown(remark)) };
 }
 
-function toRemark(finding: Finding, items: readonly ItemJson[]): Remark {
-  const { evidence: detail, severity, state, summary: text } = finding;
-  const [topic, own] = [topicOf(finding), listItemsOf(finding, items)];
-  // Only a run shows a fault, whereas an agent knows what its change does.
-  const isSuspected = state.is === 'suspected' && topic !== 'change';
-  const isRequired = ['new-risk', 'older-risk', 'regression'].includes(topic) || severity === 'high' || isGap(finding);
-  const isMinor = !isRequired && (topic === 'older' || severity === 'low' || isSuspected);
-  return { topic, text, items: own.map(({ id }) => id), isSuspected, isMinor, detail, rating: findingRating(finding) };
+function toRemark(fact: Fact): Remark | undefined {
+  const { items: all, rank } = fact;
+  // A remark on the tests of a task with several items could be about any of them.
+  const note = (text: string, items = all.length === 1 ? all : []): Remark => ({
+    ...{ topic: 'tests', text, items: items.map(({ id }) => id), isSuspected: false, isMinor: rank === 'minor' },
+  });
+  switch (fact.kind) {
+    case 'finding': {
+      const { finding } = fact;
+      const rated = { topic: topicOf(finding), isSuspected: isSuspected(finding), rating: findingRating(finding) };
+      return { ...note(finding.summary, all), ...rated, detail: finding.evidence };
+    }
+    case 'no-second-pass':
+      return note(`Task ${bareId(fact.task.id)} had no second pass: ${fact.reason ?? 'it has not finished'}`, all);
+    case 'changed-tests': {
+      const { task, tests } = fact;
+      return { ...note(describeChangedTests(tests), findOwners(tests.failing, all)), detail: task.result?.testChanges };
+    }
+    case 'weakened':
+      return { ...note(fact.text), detail: fact.task.result?.testChanges };
+    case 'unsearched':
+      return note(`Not tried: ${fact.text}`);
+    default:
+      return undefined;
+  }
 }
 
 function topicOf({ about, kind }: Finding): Topic {
@@ -100,54 +113,21 @@ function topicOf({ about, kind }: Finding): Topic {
   return kind === 'older-fault' ? 'older' : 'unmet';
 }
 
-/** The changed tests of a task, and what no one has tried of its work. */
-function listNotes({ evidence, id, result, secondPass }: ReportedTask, all: readonly ItemJson[]): readonly Remark[] {
-  const { approved, earlierTests: tests, holds = [] } = evidence ?? {};
-  const own = all.filter(({ tasks }) => tasks.includes(bareId(id)));
-  const note = (text: string, rank: 'minor' | 'major', detail?: string): Remark => ({
-    ...{ topic: 'tests', text, detail, isSuspected: false, isMinor: rank === 'minor' },
-    items: own.length === 1 ? own.map((item) => item.id) : [],
-  });
-  const names = (tests?.failing.length ? tests.failing : (tests?.files ?? [])).map((name) => asData(name));
-  const list = listText(names, MAX_NAMED_TESTS);
-  const changed = {
-    failed: `Tests that would now fail were changed: ${list}`,
-    waived: `Tests were changed, and their earlier versions were not run: ${list}`,
-    deferred: `Tests were changed, and their earlier versions have not run yet: ${list}`,
-    reviewed: `Tests were changed, and a reviewer has accepted that: ${list}`,
-    passed: `Tests were edited, and their earlier versions still pass: ${list}`,
-  };
-  const weakened = [...holds, ...(approved?.holds ?? [])].filter(({ kind }) =>
-    ['weakened', 'test-loss'].includes(kind),
-  );
-  const isEdited = tests !== undefined && !(tests.outcome === 'passed' && tests.onlyAdded);
-  const unsearched = secondPass?.state === 'done' ? secondPass.notSearched : undefined;
-  const whyNoPass = secondPass?.state === 'not-done' ? secondPass.reason : 'it has not finished';
-  return [
-    ...(secondPass === undefined || secondPass.state === 'done'
-      ? []
-      : [
-          {
-            ...note(`Task ${bareId(id)} had no second pass: ${whyNoPass}`, 'major'),
-            items: own.map((item) => item.id),
-          },
-        ]),
-    ...(isEdited
-      ? [
-          {
-            ...note(changed[tests.outcome], tests.outcome === 'passed' ? 'minor' : 'major', result?.testChanges),
-            ...findOwners(tests.failing, own),
-          },
-        ]
-      : []),
-    ...weakened.map(({ text }) => note(text, 'major', result?.testChanges)),
-    ...(unsearched ? [note(`Not tried: ${unsearched}`, 'minor')] : []),
-  ];
+function describeChangedTests({ failing, files, outcome }: EarlierTests): string {
+  const names = (failing.length > 0 ? failing : files).map((name) => asData(name));
+  const start = {
+    failed: 'Tests that would now fail were changed',
+    waived: 'Tests were changed, and their earlier versions were not run',
+    deferred: 'Tests were changed, and their earlier versions have not run yet',
+    reviewed: 'Tests were changed, and a reviewer has accepted that',
+    passed: 'Tests were edited, and their earlier versions still pass',
+  }[outcome];
+  return `${start}: ${listText(names, MAX_NAMED_TESTS)}`;
 }
 
 /** The items whose own tests have these `names`, which may begin with those of their suites. Undefined unless each name has one. */
-function findOwners(names: readonly string[], items: readonly ItemJson[]): Pick<Remark, 'items'> | undefined {
+function findOwners(names: readonly string[], items: readonly ItemJson[]): readonly ItemJson[] | undefined {
   const owners = names.map((name) => items.filter(({ tests }) => tests?.names.some((own) => name.endsWith(own))));
   const isKnown = owners.length > 0 && owners.every(({ length }) => length > 0);
-  return isKnown ? { items: items.flatMap((item) => (owners.flat().includes(item) ? item.id : [])) } : undefined;
+  return isKnown ? items.filter((item) => owners.flat().includes(item)) : undefined;
 }

@@ -1,9 +1,10 @@
 /** The table that goes with the closing message. Its texts are plain, because a cell has rules of its own. */
 
-import { type ItemJson, needsNoWork, type TestProof } from '#domain/item/item.ts';
+import type { ItemJson, TestProof } from '#domain/item/item.ts';
+import { hasState, isClaimed } from '#domain/item/item-state.ts';
 import { findProposedCommit, type ItemPull } from '#domain/item/pulls.ts';
-import { formatCommits, listItemRows } from '../item-report.ts';
-import type { ItemWait } from '../waiting-items.ts';
+import { explainItem, formatCommits, outcomeText } from '../item-report.ts';
+import type { ReportedItem } from '../report-facts.ts';
 import { withItemNames } from './names.ts';
 
 export interface IssueRow {
@@ -29,8 +30,6 @@ const PROOFS: Readonly<Record<TestProof['outcome'], string>> = {
 };
 
 interface TableContext {
-  readonly waits: ReadonlyMap<ItemJson, ItemWait | undefined>;
-  readonly marksLanded: boolean;
   /** The pull requests of items, whose commits are named instead of those of the result. */
   readonly pulls?: readonly ItemPull[] | undefined;
   /** The subjects of commits, by their ids. */
@@ -39,24 +38,25 @@ interface TableContext {
 
 /** One row for each item. The done ones come first. */
 export function listIssueRows(
-  items: readonly ItemJson[],
-  { pulls, subjects, ...context }: TableContext,
+  reported: readonly ReportedItem[],
+  { pulls, subjects }: TableContext,
 ): readonly IssueRow[] {
-  const rows = new Map(listItemRows(items, { ...context, runId: '' }).map((row) => [row.label, row]));
-  const sorted = items.toSorted((one, other) => Number(other.state === 'done') - Number(one.state === 'done'));
+  const items = reported.map(({ item }) => item);
+  const sorted = reported.toSorted((a, b) => Number(hasState(b.item, 'done')) - Number(hasState(a.item, 'done')));
   const sharers = new Map<string, number>();
   for (const { commit } of items.flatMap(({ commits = [] }) => commits))
     sharers.set(commit, (sharers.get(commit) ?? 0) + 1);
-  return sorted.map((item) => {
-    const { commits: { list = [] } = {}, evidence, needsUser = false, outcome } = rows.get(item.id) ?? {};
+  return sorted.map((entry) => {
+    const { hasLandedEarly, item, needsUser, wait } = entry;
+    const list = hasState(item, 'taken-out') ? [] : (item.commits ?? []);
     const [own] = list.toSorted((one, other) => (sharers.get(one.commit) ?? 0) - (sharers.get(other.commit) ?? 0));
-    const isDone = item.state === 'done';
-    const reason = context.waits.get(item)?.reason ?? explainOutcome(item, evidence) ?? '';
+    const isDone = hasState(item, 'done');
+    const reason = wait?.reason ?? explainOutcome(item) ?? '';
     return {
       item,
       commits: formatCommits(list.map((one) => ({ ...one, commit: findProposedCommit(pulls, one.commit) }))),
       change: (isDone && subjects?.get(own?.commit ?? '')) || item.title,
-      outcome: outcome?.text === 'done' ? '' : withItemNames(outcome?.text ?? '', items),
+      outcome: isDone && !isClaimed(item) && !hasLandedEarly ? '' : withItemNames(outcomeText(entry), items),
       evidence: isDone ? (item.tests ? PROOFS[item.tests.outcome] : '') : withItemNames(reason, items),
       needsUser,
     };
@@ -64,7 +64,7 @@ export function listIssueRows(
 }
 
 /** Why an item is not done. What the tester saw of a reverted one no longer holds. */
-function explainOutcome({ reason, state }: ItemJson, evidence: string | undefined): string | undefined {
-  if (state === 'reverted') return reason;
-  return (needsNoWork(state) ? reason : undefined) ?? evidence;
+function explainOutcome(item: ItemJson): string | undefined {
+  if (hasState(item, 'reverted')) return item.reason;
+  return (hasState(item, 'duplicate', 'no-change') ? item.reason : undefined) ?? explainItem(item);
 }

@@ -6,6 +6,7 @@ import { bodyOf } from '#integrations/pull-request/description.ts';
 import { writeDueDigest } from '#runs/host/digest.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
 import { listIssueRows } from '#views/closing/table.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { BacklogLog } from '../../support/domain/backlog-log.ts';
 
 const CONCERNS = [
@@ -68,7 +69,7 @@ test('the table describes an item by its own commit, not by groundwork that it s
     commits: ids.map((commit) => ({ commit, task: 't' })),
   }));
   const subjects = new Map(Object.values(commits).flatMap((ids) => ids.map((id) => [id, id])));
-  const rows = listIssueRows(items, { marksLanded: false, subjects, waits: new Map() });
+  const rows = listIssueRows(deriveReport({ criteria: [], items }, []).items, { subjects });
   expect(rows.map(({ change }) => change)).toEqual(['pair', 'own b', 'own c', 'ground']);
 });
 

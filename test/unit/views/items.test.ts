@@ -7,7 +7,8 @@ import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { goalView } from '#surfaces/mcp/goal-view.ts';
 import { closingLines } from '#views/fixed-issues.ts';
 import { goalHeadline } from '#views/goal-report.ts';
-import { reportParts } from '#views/report.ts';
+import { writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { BacklogLog } from '../../support/domain/backlog-log.ts';
 
 const QUESTION = `${'Which of the many inputs fails? '.repeat(20)}I recommend asking.`;
@@ -52,7 +53,7 @@ test('a summary in a pipe has whole defects, and the whole reason of an item tha
 
 test('the row of an item has the findings that name it, and MCP has every item with its whole question', () => {
   const log = checked();
-  const { backlog, open } = reportParts(log.goal, log.tasks);
+  const { backlog, open } = writeLongReport(deriveReport(log.goal, log.tasks));
   expect([backlog, open].map(([{ items }]) => items.map(({ label, notes }) => [label, notes.length]))).toEqual([
     [['i1', 20]],
     [

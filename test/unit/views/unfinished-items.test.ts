@@ -10,7 +10,8 @@ import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { closingLines } from '#views/fixed-issues.ts';
 import { describeRun } from '#views/history.ts';
 import { listResultFindings } from '#views/removed-work.ts';
-import { reportParts } from '#views/report.ts';
+import { writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { BacklogLog } from '../../support/domain/backlog-log.ts';
 import { TASK } from '../../support/domain/ended-task.ts';
 
@@ -137,7 +138,7 @@ test.each([
   { why: 'a task that can progress needs nothing', b: QUEUED, run: { state: 'running' }, says: /^$/ },
 ])('the command for a waiting item: $why', ({ says, ...changes }) => {
   const { run, tasks } = morning({ items: WAITING, ...changes });
-  const rows = reportParts(run.goal, tasks, { run }).open.flatMap(({ items }) => items);
+  const rows = writeLongReport(deriveReport(run.goal, tasks, { run })).open.flatMap(({ items }) => items);
   expect(rows.flatMap(({ notes = [] }) => notes).join('\n')).toMatch(says);
 });
 

@@ -11,6 +11,7 @@ import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 import type { Notice } from '#swarm/port.ts';
 import { countItems, listItemRows } from '#views/item-report.ts';
 import { formatRow } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { PhaseEvents } from './phase-events.ts';
 import { supervisorWarning } from './supervisor.ts';
 import type { Paint, Style } from './table.ts';
@@ -105,7 +106,7 @@ export class DemoView {
       ...outcome,
       '',
       paint('bold', `Report: ${countItems(items)}`),
-      ...listItemRows(items, { runId: report.run.id }).map((row) => `  ${plain(formatRow(row))}`),
+      ...listItemRows(deriveReport(report.run.goal, report.tasks)).map((row) => `  ${plain(formatRow(row))}`),
       '',
       paint('bold', '$ git log --oneline main'),
       ...log.map((line) => plain(line).replace(/^\S+/, (hash) => paint('yellow', hash))),

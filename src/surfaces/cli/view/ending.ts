@@ -3,9 +3,9 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { counted, firstItems } from '#base/values/text.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
-import { isLeftOut } from '#domain/item/item.ts';
+import { ownState } from '#domain/item/item-state.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
-import { choicesOf } from '#domain/task/decision.ts';
+import { choicesOf, isHeldBack } from '#domain/task/decision.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { bareId, fullIdOf } from '#domain/task/task-id.ts';
 import { thenFollow } from '#runs/read/following.ts';
@@ -15,6 +15,7 @@ import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
 import { listWaitingItems } from '#views/item-report.ts';
+import type { ReportedTask } from '#views/report-row.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
 import { lastLines, noColours, type TableOptions, width } from './table.ts';
@@ -109,8 +110,8 @@ interface TaskContext {
   readonly run: RunJson | undefined;
   /** Added below the cause. */
   readonly details?: readonly string[];
-  /** The lines that the rows of items have. A task is not listed again for one of them. */
-  readonly shown?: readonly string[];
+  /** The tasks whose reasons the report has. One of them is listed again only if there is more to say. */
+  readonly shown?: readonly ReportedTask[];
   /** Whether the program of the run's executor has failed, and has completed no task. */
   readonly isExecutorSuspect?: boolean;
 }
@@ -125,7 +126,9 @@ export function taskNeed(task: TaskJson, context: TaskContext): Need {
   );
   const output = task.state === 'failed' ? [...hookErrors(task), ...plainLines(task.output)] : [];
   const head = `${plain(task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`;
-  const isShown = shown.includes(head) && cause.length + words.length + output.length === 0;
+  // The report withholds the reason of a task that may have a secret.
+  const hasReason = shown.includes(task) && !isHeldBack(task) && first === task.reason;
+  const isShown = hasReason && cause.length + words.length + output.length === 0;
   const lines = ({ outputLines, tasks }: Detail, columns: number): readonly string[] => [
     ...wrapLines([head], columns),
     ...[
@@ -220,7 +223,7 @@ function deliveryStep(run: RunJson, command: string): Step | undefined {
 
 /** Names the items of a run that wait for an answer or another try. Empty if none does. */
 export function itemsNeed(run: RunJson, command: string): readonly Need[] {
-  const leftOut = run.goal?.items?.filter((item) => isLeftOut(item) && item.run === undefined) ?? [];
+  const leftOut = run.goal?.items?.filter((item) => ['left-out', 'taken-out'].includes(ownState(item).is)) ?? [];
   const texts = Object.entries({ 'open item': listWaitingItems(run), 'unmet item': leftOut }).flatMap(
     ([noun, items]) =>
       items.length === 0

@@ -7,7 +7,8 @@ import { waitsForPerson } from '#domain/task/decision.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { goalHeadline, goalTitle, reproducedFaults } from '#views/goal-report.ts';
-import { reportParts } from '#views/report.ts';
+import { writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { detailedSections } from './report-lists.ts';
 import { noColours, type TableOptions } from './table.ts';
 import { wrapLines } from './wrap.ts';
@@ -27,7 +28,10 @@ export function goalLines(
     ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
     ...(headline === undefined ? [] : [paint(style, plain(headline))]),
   ];
-  const open = goal?.items === undefined ? [] : detailedSections(reportParts(goal, tasks, { run }).open, columns);
+  const open =
+    goal?.items === undefined
+      ? []
+      : detailedSections(writeLongReport(deriveReport(goal, tasks, { run })).open, columns);
   return [...wrapLines(lines, columns), ...open];
 }
 

@@ -18,9 +18,9 @@ import { closingLines } from '#views/fixed-issues.ts';
 import { goalTitle, isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { currentNotices } from '#views/queue-text.ts';
-import { type ReportList, type ReportParts, reportParts } from '#views/report.ts';
+import { type LongReport, type ReportList, writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { earlyLandingText, isWorkDone, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
-import { listTaskWaits } from '#views/waiting-items.ts';
 import { issueTable, messageLines } from './closing-message.ts';
 import { wholeCostLines } from './costs.ts';
 import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
@@ -76,12 +76,11 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
   const { exhausted = null, landing, tasks, toFollow } = report;
   const { command, rows } = options;
   const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
-  const parts = reportParts(run.goal, tasks, { run });
+  const derived = deriveReport(run.goal, tasks, { run });
+  const long = writeLongReport(derived);
   const message = rows === undefined ? undefined : closingMessageOf(run, tasks, options.subjects);
-  const shown = [
-    ...parts.open.flatMap((list) => list.items.flatMap(({ notes = [] }) => notes)),
-    ...(message === undefined ? [] : listTaskWaits(tasks, run).map(({ reason }) => reason)),
-  ];
+  const waits = [...derived.items.map(({ wait }) => wait), ...(message === undefined ? [] : derived.taskWaits)];
+  const shown = waits.flatMap((wait) => wait?.task ?? []);
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));
   const context = { command, run, shown, isExecutorSuspect: isExecutorSuspect(tasks) };
   const own = runNeed(run, { command, hasDecisions: waiting.length > 0 });
@@ -99,9 +98,9 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
   }
   return endingLines(
     {
-      happened: (detail) => outcomeLines({ ...report, ...parts, run }, detail, options),
+      happened: (detail) => outcomeLines({ ...report, ...long, run }, detail, options),
       needs,
-      report: (detail) => findingsAndChecks({ ...report, ...parts }, detail, options),
+      report: (detail) => findingsAndChecks({ ...report, ...long }, detail, options),
       otherwise: isAdvised || toFollow !== undefined ? undefined : `${command} runs show ${run.id}`,
     },
     { ...options, ...(rows !== undefined && { rows: Math.min(rows, MAX_ROWS) }) },
@@ -135,7 +134,7 @@ function listWarnings(report: StoppedRun, command: string): readonly string[] {
  * The lines of a report that say whether the work is done, and where it is. For an interrupted run, completed and queued tasks are
  * counted but not listed.
  */
-function outcomeLines(report: ReportParts & StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
+function outcomeLines(report: LongReport & StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
   const { coordinator, run, tasks, term } = report;
   const { columns = DEFAULT_COLUMNS, paint = noColours, showsCluster } = options;
   const listed = canProgress(tasks) ? tasks.filter(({ state }) => state !== 'completed' && state !== 'queued') : tasks;
@@ -185,11 +184,7 @@ function deliveryLines({ landing, run }: StoppedRun, { notes }: Detail): readonl
 }
 
 /** The lines of a report that say what was found, how the work was checked, and what it has cost. */
-function findingsAndChecks(
-  report: ReportParts & StoppedRun,
-  detail: Detail,
-  options: ReportOptions,
-): readonly string[] {
+function findingsAndChecks(report: LongReport & StoppedRun, detail: Detail, options: ReportOptions): readonly string[] {
   const { backlog, folded, messages, problems, run, tasks, unchecked } = report;
   const { columns = DEFAULT_COLUMNS, command } = options;
   const isWhole = options.rows === undefined;

@@ -9,6 +9,7 @@ import { counted } from '#base/values/text.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import { findOwnCommit } from '#domain/item/division.ts';
+import { isClaimed } from '#domain/item/item-state.ts';
 import { isPullRequestOpen } from '#domain/run/follow.ts';
 import { hasEnded, type RunJson, type RunState } from '#domain/run/run.ts';
 import { isNothing } from '#domain/task/usage.ts';
@@ -23,9 +24,10 @@ import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { resumeArguments, runCountsText } from '#views/interruption.ts';
-import { countItems, isClaimed } from '#views/item-report.ts';
+import { countItems } from '#views/item-report.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
-import { describeCriterion, reportParts } from '#views/report.ts';
+import { describeCriterion, writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import {
   earlyLandingText,
   isResultEmpty,
@@ -161,7 +163,7 @@ export function historyLines(
   );
   const { queue = null } = run;
   const goal = goalLines(run, tasks, options);
-  const { backlog, folded, messages, problems, unchecked } = reportParts(run.goal, tasks, { run });
+  const { backlog, folded, messages, problems, unchecked } = writeLongReport(deriveReport(run.goal, tasks, { run }));
   return [
     ...(goal.length === 0 ? [] : [...goal, ...detailedSections(backlog, options.columns), '']),
     ...facts,

@@ -3,7 +3,8 @@ import { levelOf } from '#domain/commands/level.ts';
 import { FindingSet } from '#domain/findings/finding-set.ts';
 import { toJson } from '#domain/task/task-json.ts';
 import { goalHeadline } from '#views/goal-report.ts';
-import { formatRow, reportParts } from '#views/report.ts';
+import { formatRow, writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { CheckedLog, found } from '../../../support/domain/checked-log.ts';
 
 /** A log whose criteria are items. */
@@ -49,7 +50,7 @@ test('a gap shows in the outcome of its item, and an older risk is never minor',
   const gap = found('Tabs are not trimmed', { kind: 'gap', severity: 'low', items: ['c2'] });
   log.answer({ findings: [gap, found('A long name hangs', { kind: 'older-fault', severity: 'low', security: true })] });
   const tasks = [...log.machine.tasks.values()].map(toJson);
-  const { backlog: items, problems } = reportParts(log.goal, tasks);
+  const { backlog: items, problems } = writeLongReport(deriveReport(log.goal, tasks));
   expect(goalHeadline(log.goal, tasks)).toBe('5 of 5 done; with 1 gap');
   expect(items[0].items[1]).toMatchObject({
     outcome: { text: 'done, with a gap' },

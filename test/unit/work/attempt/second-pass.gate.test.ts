@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findingsOfTask } from '#domain/findings/collect.ts';
 import { NO_USAGE } from '#domain/task/usage.ts';
-import { reportParts } from '#views/report.ts';
+import { writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import type { Execution, ExecutionResult } from '#work/executors/port.ts';
 import { taskPrompt } from '#work/executors/prompt.ts';
 import { endingOf } from '#work/executors/results/agent-result.ts';
@@ -266,7 +267,7 @@ test.each([
   expect(prompts[1]).toContain('["CLAUDE.md"]');
   expect(landed('CLAUDE.md')).toBe('author');
   expect(one.notes.map(({ text }) => text)).toContainEqual(expect.stringContaining('PATH.edited: CLAUDE.md'));
-  expect(reportParts(undefined, [one]).problems).toContainEqual(
+  expect(writeLongReport(deriveReport(undefined, [one])).problems).toContainEqual(
     expect.objectContaining({ key: 'instructions', items: [{ label: 'one', text: 'CLAUDE.md', isUrgent: true }] }),
   );
 });

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { LATEST_LEVEL } from '#domain/commands/level.ts';
 import { toJson } from '#domain/task/task-json.ts';
-import { reportParts } from '#views/report.ts';
+import { writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
 import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
@@ -43,7 +44,7 @@ function check(log: GoalLog, findings: readonly object[], name = log.addCheck())
 }
 
 const problemsIn = (log: GoalLog) =>
-  reportParts(log.goal, [...log.machine.tasks.values()].map(toJson)).problems.flatMap(({ items }) =>
+  writeLongReport(deriveReport(log.goal, [...log.machine.tasks.values()].map(toJson))).problems.flatMap(({ items }) =>
     items.map(({ text }) => text),
   );
 

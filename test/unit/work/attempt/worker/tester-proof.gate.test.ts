@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { reportParts } from '#views/report.ts';
+import { writeLongReport } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { read, write } from '../../../../support/worktree/repository.ts';
 import { mergedRun } from '../../../runs/land/merged-run.ts';
 
@@ -59,7 +60,7 @@ test.each([
       'not-run',
       'absent',
     ]);
-    const { backlog, unchecked } = reportParts(goal, await run.store.tasks());
+    const { backlog, unchecked } = writeLongReport(deriveReport(goal, await run.store.tasks()));
     expect(backlog[0].items[0].evidence).toBe('Ran it.\nTests fail without the change: "fixed"');
     expect(unchecked[0].items.map(({ text }) => text)).toEqual([
       'vacuous: tests pass without the change',
