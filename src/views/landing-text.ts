@@ -2,6 +2,7 @@
 
 import { shellWord } from '#base/values/shell-word.ts';
 import { isPassing } from '#domain/goal/goal.ts';
+import { hasState, itemState, landsWithRun } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { namesText } from './evidence-text.ts';
 import { DUE_TESTS } from './goal-report.ts';
@@ -90,7 +91,8 @@ export function goalDoubt(goal: RunJson['goal']): string {
 
 function verdictDoubt(goal: RunJson['goal']): string {
   const unmet = (goal?.items ?? []).filter(
-    ({ commits, delivery, state }) => delivery === 'to-take-out' || (state === 'unmet' && commits && !delivery),
+    (item) =>
+      itemState(item).delivery === 'to-take-out' || (hasState(item, 'unmet') && item.commits && landsWithRun(item)),
   );
   if (unmet.length > 0) return `the result has work on the unmet ${namesText(unmet.map(({ id }) => id))}`;
   if (goal?.check == null) return 'the goal was not checked';

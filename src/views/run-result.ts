@@ -4,6 +4,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { counted, joinWithAnd, listText } from '#base/values/text.ts';
 import { type GoalJson, ROLES } from '#domain/goal/goal.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
+import { ownState } from '#domain/item/item-state.ts';
 import { allCompleted } from '#domain/run/completion.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { StateCounts, TaskJson } from '#domain/task/task.ts';
@@ -39,9 +40,7 @@ export function isDelivered({ result }: Pick<RunJson, 'result'>): boolean {
 /** What has landed of a run whose rest has not, as in `2 items landed on main`. Undefined for any other run. */
 export function earlyLandingText({ goal, landedPart, result }: RunJson): string | undefined {
   if (landedPart === undefined || result?.into != null) return undefined;
-  const landed = goal?.items?.filter(
-    ({ delivery, run, state }) => delivery === 'landed' && state === 'done' && run === undefined,
-  );
+  const landed = goal?.items?.map(ownState).filter((state) => state.is === 'done' && state.delivery === 'landed');
   return `${landed?.length ? counted(landed.length, 'item') : 'a part'} landed on ${landedPart.into}`;
 }
 

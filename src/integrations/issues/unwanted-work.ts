@@ -1,7 +1,7 @@
 /** Decides whose work is no longer wanted after issues were closed. Pure. */
 
 import type { ItemJson } from '#domain/item/item.ts';
-import { itemState } from '#domain/item/item-state.ts';
+import { hasState, itemState } from '#domain/item/item-state.ts';
 
 interface Duplicate {
   readonly as: 'duplicate';
@@ -61,12 +61,12 @@ function findAwaitedItems(item: ItemJson, { dependencies, items }: BacklogWork):
 }
 
 /** Whether `item` may be the original of `duplicate`, and has no commit of its own or shares one with it. */
-function isDoneThrough(
-  { commits = [], source, state }: ItemJson,
-  duplicate: Pick<ItemJson, 'commits'> & Duplicate,
-): boolean {
+function isDoneThrough(item: ItemJson, duplicate: Pick<ItemJson, 'commits'> & Duplicate): boolean {
+  const { commits = [], source } = item;
   const isOriginal =
-    duplicate.original === undefined ? state === 'done' : duplicate.original.toLowerCase() === source?.toLowerCase();
+    duplicate.original === undefined
+      ? hasState(item, 'done')
+      : duplicate.original.toLowerCase() === source?.toLowerCase();
   const isShared = commits.some(({ commit }) => duplicate.commits?.some((one) => one.commit === commit));
-  return isOriginal && state !== 'duplicate' && (commits.length === 0 || isShared);
+  return isOriginal && !hasState(item, 'duplicate') && (commits.length === 0 || isShared);
 }

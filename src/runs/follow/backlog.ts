@@ -1,6 +1,7 @@
 /** The items of a followed pull request, and the comments that answer their questions. */
 
 import type { ItemJson } from '#domain/item/item.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import type { Comment } from '#integrations/forge.ts';
 import { repositoryAt } from '#integrations/import/github-repository.ts';
 import { listNamedItems } from '#integrations/issues/references.ts';
@@ -27,7 +28,7 @@ export function chooseRound(
   work: RoundWork,
   { items, url }: { readonly items: readonly ItemJson[]; readonly url: string },
 ): { readonly work: RoundWork; readonly answers: readonly ItemAnswer[] } {
-  const open = items.filter(({ state }) => state === 'open');
+  const open = items.filter((item) => hasState(item, 'open'));
   const named = work.comments
     .filter(({ author }) => open.length > 0 && author.kind !== 'bot')
     .map((comment) => ({ comment, ids: listNamedItems(comment.body, repositoryAt(url)) }))

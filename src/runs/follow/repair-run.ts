@@ -5,6 +5,7 @@ import { present } from '#base/values/present.ts';
 import { DEFAULT_CHECKS, WAIVER_KEYS, withChecks } from '#definitions/task-file/checks.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { CI_SOURCE, FEEDBACK_SOURCE } from '#domain/run/follow.ts';
 import type { Comment, FailureReport, Forge, Location, PullRequestState } from '#integrations/forge.ts';
 import type { RunPlace } from '#work/git/place.ts';
@@ -81,7 +82,7 @@ export async function planRepairRun(
   const mergesBase = await needsBase({ ...request, work }, worktrees);
   const plans = shares.map(async (share, at): Promise<TaskSpec> => {
     const isBuild = share.hasConflict || share.checks.length > 0;
-    const others = items.filter(({ state }) => share.answered === undefined || state === 'done');
+    const others = items.filter((item) => share.answered === undefined || hasState(item, 'done'));
     const repair = repairOf(share, shown, {
       hasSiblings: shares.length > 1,
       items: others,
