@@ -22,11 +22,18 @@ export interface TrialPort {
   ): Promise<void>;
 }
 
+/** A sentence that says why groups share a pull request. */
+interface Reason {
+  readonly text: string;
+  /** The branch of the pull request that was opened with it, if there is one. */
+  readonly statedIn?: string;
+}
+
 /** A group with the outcome of its last trial. `reasons` say why it consists of several. */
 interface TriedGroup extends WorkGroup {
   readonly trial?: GroupTrial;
   readonly start?: string;
-  readonly reasons?: readonly string[];
+  readonly reasons?: readonly Reason[];
   /** Pull requests that were opened before the group was known to need their work, which moves to its own. */
   readonly replaces?: readonly ItemPull[];
 }
@@ -58,7 +65,7 @@ export async function settleGroups(
 /** Groups that share a pull request, and why. */
 interface GroupSet {
   readonly members: readonly TriedGroup[];
-  readonly reasons: readonly string[];
+  readonly reasons: readonly Reason[];
 }
 
 class Search {
@@ -84,7 +91,8 @@ class Search {
       const group = { ...join(set.members), reasons: set.reasons, start, trial };
       const pull = await propose(group);
       this.#opened.push(pull);
-      this.#replace(set.members, { ...group, isDue: false, pulls: [pull] });
+      const reasons = set.reasons.map(({ text }) => ({ text, statedIn: pull.branch }));
+      this.#replace(set.members, { ...group, isDue: false, pulls: [pull], reasons });
     };
     await this.#port.attemptTogether(
       sets.map(({ members }) => join(members)),
@@ -207,14 +215,14 @@ async function findLeast(
 }
 
 /** Says why `group` is proposed with `others`, which were known without a trial. */
-function explainKnown(group: WorkGroup, others: readonly WorkGroup[]): readonly string[] {
+function explainKnown(group: WorkGroup, others: readonly WorkGroup[]): readonly Reason[] {
   const needed = others.filter(({ commits }) => commits.some((id) => group.needs.includes(id)));
   const rest = others.filter((one) => !needed.includes(one));
   return [...explain(group, 'needs', needed), ...explain(group, 'builds on lines of', rest)];
 }
 
-function explain(group: WorkGroup, cause: string, others: readonly WorkGroup[]): readonly string[] {
-  return others.length === 0 ? [] : [`${nameGroups([group])} ${cause} ${nameGroups(others)}.`];
+function explain(group: WorkGroup, cause: string, others: readonly WorkGroup[]): readonly Reason[] {
+  return others.length === 0 ? [] : [{ text: `${nameGroups([group])} ${cause} ${nameGroups(others)}.` }];
 }
 
 export function isPlaced(group: TriedGroup): group is PlacedGroup {

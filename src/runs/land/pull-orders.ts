@@ -117,11 +117,8 @@ function toOrder(
   let branch = stem;
   for (let number = 2; taken.has(branch); number += 1) branch = `${stem}-${number}`;
   taken.add(before?.branch ?? branch);
-  const reason =
-    shortened(
-      [before?.reason ?? [], reasons.filter((one) => !before?.reason?.includes(one))].flat().join(' '),
-      MAX_LINE_CHARS,
-    ) || undefined;
+  const added = reasons.flatMap(({ statedIn, text }) => (before && statedIn === before.branch ? [] : text));
+  const reason = shortened([before?.reason ?? [], added].flat().join(' '), MAX_LINE_CHARS) || undefined;
   const commits = [...(before?.commits ?? []), ...trial.copies];
   return {
     change: before?.url ? 'updated' : 'opened',

@@ -24,7 +24,7 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {},
   const port = {
     starts: ['tip', 'base'],
     withChangedLines: async (commits) => commits.flatMap((id) => [id, ...(lines[id] ?? [])]),
-    attempt,
+    tryGroup: attempt,
     async attemptTogether(sets, onTrial) {
       for (const [at, set] of together ? sets.entries() : [])
         await onTrial(at, set.commits.includes(together.fails) ? { failure: 'it is slow' } : await attempt(set, 'tip'));
@@ -33,7 +33,8 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {},
   const proposed: { afterRuns: number }[] = [];
   const later = await settleGroups(given, port, async (group) => {
     proposed.push({ ...group, afterRuns: tried.length });
-    return { url: group.commits.toSorted().join('').toUpperCase() };
+    const branch = group.commits.toSorted().join('');
+    return { branch, url: branch.toUpperCase() };
   });
   const isExtended = ({ commits: [id] }) => later.some(({ commits }) => commits.includes(id));
   const groups = [...proposed.filter((group) => !isExtended(group)), ...later];
@@ -47,7 +48,14 @@ test('stated needs cost no run, and groundwork is proposed only with its items',
   const fields = { a: { isDue: false }, b: { needs: ['a'] }, c: { needs: ['a', 'b'] }, d: { isDue: false } };
   const { groups, shown, tried } = await settle([...'abcde'], { fields, needs: { b: ['a'], c: ['b'] } });
   expect([shown, tried.length]).toEqual([['abc tip', 'e tip'], 2]);
-  expect(groups[0].reasons).toEqual(['b needs a.', 'c needs a, b.']);
+  expect(groups[0].reasons).toEqual([{ text: 'b needs a.' }, { text: 'c needs a, b.' }]);
+});
+
+test('a group that joins a new pull request knows which reasons that already has', async () => {
+  const { groups } = await settle([...'abc'], { fields: { b: { needs: ['a'] } }, needs: { c: ['b'] } });
+  expect(groups.map(({ reasons }) => reasons)).toEqual([
+    [{ text: 'b needs a.', statedIn: 'ab' }, { text: expect.stringContaining('c fails verify without') }],
+  ]);
 });
 
 test.each([
