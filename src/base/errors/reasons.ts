@@ -11,32 +11,6 @@ export function withoutExitCode(reason: string): string {
   return reason.replace(/exit code \d+/, 'exit code');
 }
 
-export function timeoutReason(duration: string): string {
-  return `timed out after ${duration}`;
-}
-
-/** Why a `setup` or `verify` command failed. */
-export function stepReason({ cause, command }: Record<'cause' | 'command', string>): string {
-  return `"${command}" failed: ${cause}`;
-}
-
-/** True for a `stepReason` whose cause is a `timeoutReason`. */
-export function isStepTimeout(reason: string): boolean {
-  return reason.includes(`failed: ${timeoutReason('')}`);
-}
-
-const PORT_ADVICE = 'derive the ports of tests from $RAFT_SLOT';
-
-/** The reason for a port that is in use. Agents read it too, so it does not suggest stopping the holder. */
-export function heldPortReason(port: number, holder: string): string {
-  return `port ${port} is held by ${holder}; ${PORT_ADVICE}`;
-}
-
-/** True if `reason` ends with a `heldPortReason`. */
-export function hasHeldPort(reason: string): boolean {
-  return reason.endsWith(PORT_ADVICE);
-}
-
 export function conflictReason(files: readonly string[]): string {
   return `merge conflict in ${files.join(', ')}`;
 }

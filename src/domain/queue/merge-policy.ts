@@ -1,6 +1,5 @@
 /** Chooses what the holder of a merge queue verifies or rejects next. */
 
-import { hasHeldPort } from '#base/errors/reasons.ts';
 import { MAX_MERGE_BATCH } from '#base/limits/tasks.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
@@ -8,8 +7,14 @@ import type { Rejection } from '../commands/queue-command.ts';
 import { checkKey, isPerTask } from './check-key.ts';
 import type { CheckedTask, QueueView, RequestView } from './queue-view.ts';
 
-/** How a candidate failed. */
-export type Failure = Omit<Rejection, 'head' | 'isBaseRed'> & { readonly whole?: WholeOutput };
+/** How a candidate failed. The log gets only the fields of a `Rejection`. */
+export interface Failure extends Omit<Rejection, 'head' | 'isBaseRed'> {
+  readonly whole?: WholeOutput;
+  /** The command was stopped at its time limit. */
+  readonly isTimeout?: true;
+  /** Another process holds a port that the command needs. */
+  readonly hasHeldPort?: true;
+}
 
 /** A summary of a command's output from before it was cut. It stays in the process that ran the command. */
 export interface WholeOutput {
@@ -318,7 +323,7 @@ export class MergePolicy {
     const group = groupOf(stacked[0]);
     this.#recentBases.delete(group);
     // The base may have passed before the port was taken.
-    if (hasHeldPort(failure.reason) && this.#bases.get(group) === 'passed') this.#bases.delete(group);
+    if (failure.hasHeldPort && this.#bases.get(group) === 'passed') this.#bases.delete(group);
     const base = this.#bases.get(group);
     const isBlameless = base !== undefined && base !== 'passed';
     this.#suspects = isBlameless ? [] : (culprit ? [culprit] : stacked).filter(isWaiting);

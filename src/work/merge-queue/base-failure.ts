@@ -3,7 +3,6 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { hasHeldPort } from '#base/errors/reasons.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { gitFolderOf, runGit } from '#base/shell/git.ts';
 import { plain } from '#base/shell/plain-text.ts';
@@ -45,7 +44,7 @@ export async function explainBaseFailure(
 ): Promise<Failure> {
   const { reason, whole } = failure;
   // These reasons name the cause already.
-  if (whole === undefined || hasHeldPort(reason)) return failure;
+  if (whole === undefined || failure.hasHeldPort) return failure;
   // The list is only a hint, so a checkout that cannot be read must not replace the verdict.
   const files = filesClause((await findLackingFiles(clean, failure.output).catch(ifSwarmError)) ?? []);
   const room = MAX_LINE_CHARS - withVariableAdvice(failure, environments).reason.length;

@@ -1,7 +1,6 @@
 /** Runs the `setup` and `verify` of a task, and describes their failures. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { stepReason } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { Failure } from '#domain/queue/merge-policy.ts';
@@ -139,7 +138,8 @@ async function describeFailure(
   failed: OutputReport & Pick<Failure, 'code'> & Pick<Step, 'command' | 'confinement' | 'directory'>,
 ): Promise<Failure> {
   const { code, command, output, whole } = failed;
-  const reason = stepReason({ command: firstLine(command), cause: firstLine(cause) });
+  const reason = `"${firstLine(command)}" failed: ${firstLine(cause)}`;
   const advice = await explainOutsideDependency(worktree, failed);
-  return { code, reason: advice === undefined ? reason : withAdvice(reason, advice), output, whole };
+  const timeout = kind === 'timed-out' && ({ isTimeout: true } as const);
+  return { code, reason: advice === undefined ? reason : withAdvice(reason, advice), output, whole, ...timeout };
 }

@@ -1,7 +1,6 @@
 /** Repeats a check that has failed while another task held a TCP port that it needs. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ifCode } from '#base/errors/errors.ts';
-import { heldPortReason } from '#base/errors/reasons.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
 import { OutageWait } from '#base/time/outage-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
@@ -156,13 +155,15 @@ async function waitForPorts(
   }
 }
 
+/** Agents read this too, so it does not suggest stopping the holder. */
 function describe({ holder, port }: HeldPort): string {
-  return heldPortReason(port, holder ?? 'a process outside the run');
+  return `port ${port} is held by ${holder ?? 'a process outside the run'}; derive the ports of tests from $RAFT_SLOT`;
 }
 
 function withHolder(outcome: Extract<CheckOutcome, { kind: 'failed' }>, held: HeldPort | undefined): CheckOutcome {
   if (held === undefined) return outcome;
   const { failure } = outcome;
   const cause = `; ${describe(held)}`;
-  return { ...outcome, failure: { ...failure, reason: clip(failure.reason, MAX_LINE_CHARS - cause.length) + cause } };
+  const reason = clip(failure.reason, MAX_LINE_CHARS - cause.length) + cause;
+  return { ...outcome, failure: { ...failure, reason, hasHeldPort: true } };
 }

@@ -12,7 +12,7 @@ export function loggedRejection(
   failure: Failure & Rejection,
   { base, remote }: { readonly base: Failure | undefined; readonly remote: string | undefined },
 ): Rejection {
-  const { whole, ...rejection } = failure;
+  const { hasHeldPort: _port, isTimeout: _timeout, whole, ...rejection } = failure;
   const fixed = base && failure.code === 'BASE_FAILING' ? fixedFailuresLine(base, failure) : '';
   if (whole?.rest === undefined) return { ...rejection, output: failure.output + fixed };
   const added = formatListSection('[not on the base]', base ? newFailures(base, failure) : []);

@@ -53,6 +53,8 @@ export const storedOutcome = z.union([
       reason: z.string(),
       output: z.string(),
       ignored: names.exactOptional(),
+      isTimeout: z.literal(true).exactOptional(),
+      hasHeldPort: z.literal(true).exactOptional(),
     }),
   }),
 ]);

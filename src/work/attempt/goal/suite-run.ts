@@ -1,6 +1,5 @@
 /** The runs of `verify` that a goal check makes for itself: those of the earlier tests and of the proof. */
 
-import { isStepTimeout } from '#base/errors/reasons.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { CheckedTask } from '#domain/queue/queue-view.ts';
@@ -34,7 +33,7 @@ export async function runSuite(
     .finally(() => candidate.release());
   signal.throwIfAborted();
   // A runner that is stopped reports the tests that it interrupts as failed.
-  const tests = outcome.kind === 'failed' && isStepTimeout(outcome.failure.reason) ? undefined : reported;
+  const tests = outcome.kind === 'failed' && outcome.failure.isTimeout ? undefined : reported;
   const run = { hasPassed: outcome.kind === 'passed', subject, ...(!tests?.isPartial && present({ tests })) };
   await workspace.tests.add({ commit, task }, run);
   return { ...outcome, ...present({ tests }) };

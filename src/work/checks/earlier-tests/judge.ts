@@ -1,6 +1,5 @@
 /** Decides whether a failure of the earlier tests is caused by the task's changes to them. */
 
-import { isStepTimeout } from '#base/errors/reasons.ts';
 import { withoutSequences } from '#base/values/terminal-sequences.ts';
 import { failsAlike } from '../failure-signature.ts';
 import type { TestResults } from '../test-results/results.ts';
@@ -14,6 +13,7 @@ export type Subject = 'earlier' | 'own' | 'base';
 interface Failure {
   readonly reason: string;
   readonly output: string;
+  readonly isTimeout?: true;
 }
 
 /** One run of `setup` and `verify`. */
@@ -61,7 +61,7 @@ export async function judgeEarlierTests<F extends Failure>(
   if (isWithin(first, own))
     return hasRunTests(first) ? { kind: 'passed' } : { kind: 'unknown', failure: first.failure };
   if (failsOnlyStyle(first) && isComplete(first, { base: await base(), own })) return { kind: 'passed' };
-  return confirm(isStepTimeout(first.failure.reason) || isWithin(first, confirmed) ? first : await run('earlier'), own);
+  return confirm(first.failure.isTimeout || isWithin(first, confirmed) ? first : await run('earlier'), own);
 }
 
 /**
@@ -70,16 +70,14 @@ export async function judgeEarlierTests<F extends Failure>(
  */
 async function runFirst<T extends Trial>(run: (subject: Subject) => Promise<T>, confirmed?: Trial): Promise<T> {
   const first = await run('earlier');
-  const isFinal = first.failure === undefined ? foundNoTests(first) : isStepTimeout(first.failure.reason);
+  const isFinal = first.failure === undefined ? foundNoTests(first) : first.failure.isTimeout;
   return isFinal && first.isSetupReused && !isWithin(first, confirmed) ? run('earlier') : first;
 }
 
 /** Runs the task's own commit, and repeats the run if it has a failure that the base lacks, other than a timeout. */
 async function runOwn<T extends Trial>(run: (subject: Subject) => Promise<T>, base: () => Promise<Trial>): Promise<T> {
   const own = await run('own');
-  return own.failure === undefined || isWithin(own, await base()) || isStepTimeout(own.failure.reason)
-    ? own
-    : run('own');
+  return own.failure === undefined || isWithin(own, await base()) || own.failure.isTimeout ? own : run('own');
 }
 
 function confirm<F extends Failure>(earlier: Trial<F>, own: Trial): Judgement<F> {

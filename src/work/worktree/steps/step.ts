@@ -1,5 +1,4 @@
 import { dirname, join } from 'node:path';
-import { timeoutReason } from '#base/errors/reasons.ts';
 import { runBash } from '#base/shell/bash.ts';
 import { failureOf, type ProgramResult } from '#base/shell/program.ts';
 import { type Timeline, timed } from '#base/state/timeline.ts';
@@ -136,7 +135,8 @@ function resultOf({ durationMs, end, output }: ProgramResult, step: Step, root: 
   if (failure === undefined) return { kind: 'passed', reason: undefined, ...common };
   const { exitCode, outcome, reason } = failure;
   if (end.kind === 'could-not-start') return { kind: 'could-not-start', reason, ...common };
-  if (outcome === 'timed-out') return { kind: outcome, reason: timeoutReason(durationText(timeoutMs)), ...common };
+  if (outcome === 'timed-out')
+    return { kind: outcome, reason: `timed out after ${durationText(timeoutMs)}`, ...common };
   // Bash defines these exit codes.
   if (exitCode === 126) return { kind: 'could-not-start', reason: 'command not executable', ...common };
   if (exitCode === 127) return { kind: 'could-not-start', reason: 'command not found', ...common };

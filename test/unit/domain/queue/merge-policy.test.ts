@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { heldPortReason } from '#base/errors/reasons.ts';
 import { type Batch, type Failure, MergePolicy } from '#domain/queue/merge-policy.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { failsAlike } from '#work/checks/failure-signature.ts';
@@ -184,8 +183,12 @@ describe('the policy', () => {
     const { requests } = log.view;
     for (const task of requests) {
       policy.onBase({ task, requests: [] }, undefined);
-      const reason = heldPortReason(3000, 'a server');
-      policy.onFailed({ task, requests }, requests, { code: 'VERIFY_FAILED', reason, output: '' });
+      policy.onFailed({ task, requests }, requests, {
+        code: 'VERIFY_FAILED',
+        reason: '',
+        output: '',
+        hasHeldPort: true,
+      });
     }
     expect(policy.next(log.view, [], 0)).toMatchObject({ batch: { requests: [] } });
   });

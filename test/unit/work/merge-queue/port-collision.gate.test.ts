@@ -70,7 +70,7 @@ test.each([
   const { check, duringTurn, port } = await setUp(holder);
   await duringTurn(async () => undefined);
   expect(await check(BIND)).toMatchObject({
-    failure: { reason: expect.stringContaining(`port ${port} is held by ${named};`) },
+    failure: { reason: expect.stringContaining(`port ${port} is held by ${named};`), hasHeldPort: true },
   });
 });
 

@@ -47,7 +47,7 @@ const ROWS: readonly { why: string; trials: readonly (readonly [Subject, Trial])
   {
     why: 'they time out',
     trials: [
-      ['earlier', broken('', '"a" failed: timed out after 30 min')],
+      ['earlier', { tests: undefined, failure: { reason: 'other words', output: '', isTimeout: true } }],
       ['own', green],
     ],
     expected: { kind: 'failed' },
