@@ -18,7 +18,6 @@ import { nextInstructionNote, readInstructionNote } from '#views/instruction-not
 import { listLabel, stateAndPhase } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
 import { noteStop, stopOf } from '#work/attempt/endings/stops.ts';
-import { countFixedFailures, fixedFailuresLine } from '#work/checks/failure-signature.ts';
 import { callLine, readCallLine } from '#work/executors/results/call-line.ts';
 import { unenforcedBudget } from '#work/executors/results/causes.ts';
 import { refusedHostsNote, withSandboxCause } from '#work/sandbox/blocked.ts';
@@ -56,12 +55,6 @@ test('the latest note says which instructions a task changes', () => {
   expect(readInstructionNote([changed, note('other')])).toBe('CLAUDE.md, a/AGENTS.md');
   expect(readInstructionNote([changed, note(nextInstructionNote([changed], []))])).toBeUndefined();
   expect(nextInstructionNote([], [])).toBeUndefined();
-});
-
-test('a rejection says how many failures of the base are gone', () => {
-  const line = fixedFailuresLine({ reason: '', output: 'FAIL a\nFAIL b' }, { reason: '', output: 'FAIL b' });
-  expect(line).toBe('\n[lines with failures of the base that are gone: 1]\n');
-  expect([`FAIL b${line}`, 'FAIL b'].map((output) => countFixedFailures({ output }))).toEqual([1, 0]);
 });
 
 test('the notices of a merge queue', () => {

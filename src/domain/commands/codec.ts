@@ -113,6 +113,7 @@ const taskSpec = record<command.TaskSpec>(
         revertsAlso: texts,
         takesOut: texts,
         accepts: texts,
+        acceptsTests: texts,
         directory: text,
         maxFileBytes: positive,
         testChanges: oneOf('allow'),
@@ -214,7 +215,7 @@ const requested = record<RequestedWork>(
 );
 const rejection = record<Rejection>(
   { code: oneOf(...REJECTION_CODES), reason: text, output: text, head: text },
-  { ignored: texts, isBaseRed: (value) => value === true, isUnchecked: (value) => value === true },
+  { ignored: texts, isBaseRed: isTrue, fixedOfBase: natural, isUnchecked: isTrue },
 );
 const verifyTime = record<VerifyTime>({ taskId: text, durationMs: natural });
 const base = record<BaseOutcome>({ commit: text }, { failure: text, taskId: text });
@@ -229,7 +230,10 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   start: [fenced],
   renew: [{ tasks: list(taskFence), reservations: list(record(reservationFence)) }],
-  note: [{ ...fenced, text }, { isStop: isTrue }],
+  note: [
+    { ...fenced, text },
+    { isStop: isTrue, whyUndivided: text },
+  ],
   'save-turn': [
     { ...fenced, turn: positive, usage },
     { state: binary, blob: record<BlobName>({ sha256: text, bytes: positive }) },

@@ -9,6 +9,7 @@ import type { Sharing, WorkerRole } from '../run/sharing.ts';
 import type { FailureCause } from '../task/cause.ts';
 import type { GrantScope, Ungrantable } from '../task/denial.ts';
 import type { AgentResult } from '../task/evidence.ts';
+import type { NoteMarks } from '../task/note.ts';
 import type { ReviewCommandFields } from '../task/review-record.ts';
 import type { SandboxSpec } from '../task/sandbox.ts';
 import type { PassUpdate } from '../task/second-pass-record.ts';
@@ -201,8 +202,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly start: TaskFence<Id>;
   /** Renews all leases of one process. Stale ones are listed in the answer. */
   readonly renew: { readonly tasks: readonly TaskFence<Id>[]; readonly reservations: readonly ReservationFence[] };
-  /** Adds a note to the task. `isStop`, since level 10, gives it the kind `stop`. */
-  readonly note: TaskFence<Id> & { readonly text: string; readonly isStop?: true };
+  /** Adds a note to the task. */
+  readonly note: TaskFence<Id> & NoteMarks & { readonly text: string };
   /**
    * Saves the progress of an attempt, from which the next worker can continue; also renews the lease. A turn that was
    * saved before is answered without effect.

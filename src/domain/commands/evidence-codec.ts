@@ -84,7 +84,7 @@ const check = record<goal.GoalCheck>(
     criteria: list(
       record<goal.CriterionVerdict>(
         { id: text, text, status: oneOf(...CRITERION_STATUSES), evidence: text },
-        { isUnbuilt: (value) => value === true, outcome, damage: texts, triedIn: text },
+        { isUnbuilt: (value) => value === true, outcome, damage: texts, brokenTests: texts, triedIn: text },
       ),
     ),
   },
@@ -108,7 +108,7 @@ const check = record<goal.GoalCheck>(
 const proposed = list(
   record<goal.ProposedTask>(
     { id: text, title: text, prompt: text, dependsOn: texts },
-    { files: texts, agentName: text },
+    { files: texts, agentName: text, items: texts },
   ),
 );
 

@@ -130,6 +130,7 @@ const check = z.strictObject({
         isUnbuilt: z.literal(true).exactOptional(),
         outcome: outcome.exactOptional(),
         damage: firstOf(statement).exactOptional(),
+        brokenTests: firstOf(line).exactOptional(),
         triedIn: objectId.exactOptional(),
       }),
     )
@@ -178,6 +179,7 @@ const proposedTask = z.strictObject({
   dependsOn: z.array(name).max(MAX_DEPENDENCIES),
   files: z.array(pattern).max(MAX_TASK_FILES).exactOptional(),
   agentName: name.exactOptional(),
+  items: z.array(line).max(MAX_ITEMS).exactOptional(),
 });
 
 export const agentResult = z.strictObject({

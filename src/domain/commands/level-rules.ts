@@ -109,6 +109,8 @@ export const RULE_LEVELS = {
   lowNeverCounts: 15,
   /** The log keeps which defects the planner of a repair has found to be changes of behavior. */
   plannerFindings: 15,
+  /** A task keeps why its change was not divided into items, and a removal keeps what has cancelled it. */
+  itemFacts: 15,
 } as const;
 
 /**

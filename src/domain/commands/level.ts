@@ -327,6 +327,7 @@ function usesEvidence(command: TaskCommand): boolean {
 }
 
 function usesLevel15(command: TaskCommand): boolean {
+  if (usesCauses(command)) return true;
   if (listPartsIn(command).some((part) => 'neededBy' in part)) return true;
   if (command.kind === 'start-run' && ('planning' in command.plan || 'isOnTrial' in command.plan)) return true;
   if (tasksOf(command).some((spec) => 'sandboxPaths' in spec || spec.role?.isEarly)) return true;
@@ -336,4 +337,13 @@ function usesLevel15(command: TaskCommand): boolean {
   if (earlier === 'deferred' || earlier === 'reviewed' || check?.earlierTests !== undefined) return true;
   if (check?.terms !== undefined || check?.criteria.some((verdict) => 'triedIn' in verdict)) return true;
   return hasWorktreeKey(command, 'accepts') || damageVerdicts(check).length > 0;
+}
+
+/** Whether the command has a field for a fact that earlier levels have only as a sentence. */
+function usesCauses(command: TaskCommand): boolean {
+  if (command.kind === 'reject-merge') return 'fixedOfBase' in command.rejection;
+  if (command.kind === 'report-run') return command.issues?.changes.some((change) => 'causes' in change) === true;
+  if ('whyUndivided' in command || hasWorktreeKey(command, 'acceptsTests')) return true;
+  const { check, proposed = [] }: Partial<AgentResult> = Object(command).result ?? {};
+  return proposed.some((task) => 'items' in task) || check?.criteria.some((one) => 'brokenTests' in one) === true;
 }

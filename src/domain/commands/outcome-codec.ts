@@ -1,11 +1,11 @@
 /** The stored shapes of what a run has delivered, and of what its host has read about that. */
 
 import type { Digest, DigestRow } from '../goal/digest.ts';
-import type { IssueChange, IssueReading } from '../item/issue-reading.ts';
+import { ISSUE_CAUSES, type IssueChange, type IssueReading } from '../item/issue-reading.ts';
 import type { ItemPull } from '../item/pulls.ts';
 import type { EarlyLanding, RunResult, TargetReading } from '../run/run-result.ts';
 import type { Rewrite } from './queue-command.ts';
-import { isTrue, list, natural, positive, record, text } from './shape.ts';
+import { isTrue, list, natural, oneOf, positive, record, text } from './shape.ts';
 
 const part = record<Omit<EarlyLanding, 'machine'>>({ into: text, commit: text });
 export const runResult = record<RunResult>(
@@ -17,7 +17,10 @@ const merged = record<NonNullable<TargetReading['merged']>>({ commit: text, upTo
 export const digest = record<Digest>({ verdict: natural, rows: list(record<DigestRow>({ text, covers: list(text) })) });
 export const targetReading = record<TargetReading>({ goneItems: list(text) }, { merged });
 
-const issueChange = record<IssueChange>({ item: text, text }, { isNotPlanned: isTrue });
+const issueChange = record<IssueChange>(
+  { item: text, text },
+  { isNotPlanned: isTrue, causes: list(oneOf(...ISSUE_CAUSES)) },
+);
 export const issueReading = record<IssueReading>({ changes: list(issueChange) }, { defaultBranch: text, error: text });
 
 export const rewrite = { from: text, to: text };

@@ -159,6 +159,7 @@ export const queueCommands = [
       head: commitId,
       ignored: z.array(line).max(MAX_BATCH).exactOptional(),
       isBaseRed: z.literal(true).exactOptional(),
+      fixedOfBase: count.exactOptional(),
       isUnchecked: z.literal(true).exactOptional(),
     }),
   }),

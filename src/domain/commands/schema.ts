@@ -33,6 +33,7 @@ import {
   MIN_LEASE_MS,
 } from '#base/limits/tasks.ts';
 import { MAX_DIGEST_ROWS } from '../goal/digest.ts';
+import { ISSUE_CAUSES } from '../item/issue-reading.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
 import {
@@ -140,6 +141,7 @@ const taskSpec = z
         revertsAlso: z.array(commitId).max(MAX_REWRITES).exactOptional(),
         takesOut: z.array(line).min(1).max(MAX_ITEMS).exactOptional(),
         accepts: z.array(z.string().max(MAX_STATEMENT_CHARS)).max(MAX_EVIDENCE_ITEMS).exactOptional(),
+        acceptsTests: z.array(line).max(MAX_EVIDENCE_ITEMS).exactOptional(),
         commitPerItem: z.literal(true).exactOptional(),
         testChanges: z.literal('allow').exactOptional(),
         checkChanges: z.literal('allow').exactOptional(),
@@ -191,10 +193,14 @@ const runPlan = z.strictObject({
   settings: z.string().max(MAX_RUN_SETTINGS_CHARS),
 });
 const checkCommands = z.strictObject({ setup: work.exactOptional(), verify: work.exactOptional() });
+const issueChange = z.strictObject({
+  item: line,
+  text: line,
+  isNotPlanned: z.literal(true).exactOptional(),
+  causes: z.array(z.enum(ISSUE_CAUSES)).max(ISSUE_CAUSES.length).exactOptional(),
+});
 const issueReading = z.strictObject({
-  changes: z
-    .array(z.strictObject({ item: line, text: line, isNotPlanned: z.literal(true).exactOptional() }))
-    .max(MAX_ITEMS),
+  changes: z.array(issueChange).max(MAX_ITEMS),
   defaultBranch: line.exactOptional(),
   error: line.exactOptional(),
 });
@@ -255,6 +261,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     ...fenced,
     text: z.string().min(1).max(MAX_NOTE_CHARS),
     isStop: z.literal(true).exactOptional(),
+    whyUndivided: z.string().max(MAX_NOTE_CHARS).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('save-turn'),

@@ -14,7 +14,10 @@ export function damageVerdicts(check: GoalCheck | undefined): readonly Criterion
   return check?.criteria.filter(({ damage }) => damage !== undefined) ?? [];
 }
 
-/** The summaries of the damage that users have accepted with the completed ones among `tasks`. */
-export function listAcceptedDamage(tasks: readonly TaskRecord[]): readonly string[] {
-  return tasks.flatMap(({ phase, spec }) => (phase.state === 'completed' && spec.worktree?.accepts) || []);
+/** The damage that users have accepted with the completed ones among `tasks`: its summaries, or the keys of its broken tests. */
+export function listAcceptedDamage(
+  tasks: readonly TaskRecord[],
+  field: 'accepts' | 'acceptsTests' = 'accepts',
+): readonly string[] {
+  return tasks.flatMap(({ phase, spec }) => (phase.state === 'completed' && spec.worktree?.[field]) || []);
 }

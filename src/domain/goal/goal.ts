@@ -88,6 +88,8 @@ export interface CriterionVerdict extends Criterion {
   readonly outcome?: ItemOutcome;
   /** The summaries of the findings that make it `unmet` because they are known damage. From log level 15. */
   readonly damage?: readonly string[];
+  /** One key for each set of earlier tests that fail as part of that damage. From log level 15. */
+  readonly brokenTests?: readonly string[];
   /** Present if it is carried from an earlier report: the commit on which it was reached. From log level 15. */
   readonly triedIn?: string;
 }
@@ -145,6 +147,8 @@ export interface ProposedTask {
   readonly files?: readonly string[];
   /** The name of the agent file that does the prompt. A task that already names an agent keeps it. */
   readonly agentName?: string;
+  /** The ids of the items that it is for. Empty if the planner has named none. Only in a backlog, from log level 15. */
+  readonly items?: readonly string[];
 }
 
 /** The goal of a run, and how far it was shown to work. */

@@ -30,7 +30,13 @@ export function isReplaceable({ attempts, id, phase, spec }: TaskRecord, planner
 export function settingsOf(spec: TaskSpec<FullId>): TaskSpec<FullId> {
   const { agentName: _agent, continues: _continues, files: _files, role, source: _source, ...settings } = spec;
   if (role !== undefined || spec.worktree === undefined) return { ...settings, dependsOn: [] };
-  const { accepts: _accepts, checkChanges: _checks, testChanges: _tests, ...worktree } = spec.worktree;
+  const {
+    accepts: _accepts,
+    acceptsTests: _keys,
+    checkChanges: _checks,
+    testChanges: _tests,
+    ...worktree
+  } = spec.worktree;
   return { ...settings, dependsOn: [], worktree };
 }
 

@@ -22,7 +22,7 @@ export interface ItemVerdicts {
   readonly startedAt: number;
 }
 
-type Outcome = Pick<ItemJson, 'damage' | 'evidence' | 'of' | 'reason' | 'state' | 'triedIn'>;
+type Outcome = Pick<ItemJson, 'brokenTests' | 'damage' | 'evidence' | 'of' | 'reason' | 'state' | 'triedIn'>;
 
 interface RunFacts {
   readonly goal: RunGoal;
@@ -112,7 +112,7 @@ function exemptOutcome(
   if (!isGivenUp) return claimed;
   const evidence = latest === undefined || isPassing(latest) ? undefined : latest.evidence;
   const reason = claimed.state === 'unmet' ? claimed.reason : undefined;
-  return { state: 'unmet', ...present({ reason, evidence, damage: latest?.damage }) };
+  return { state: 'unmet', ...present({ reason, evidence, damage: latest?.damage, brokenTests: latest?.brokenTests }) };
 }
 
 /** The latest verdict on a criterion, unless one of its `tasks` has been completed since that check began. */
@@ -195,9 +195,9 @@ function claimedOutcome(
   return isUnchanged ? { state: 'no-change', ...present({ reason: tasks[0]?.result?.summary }) } : { state: 'done' };
 }
 
-function judgedOutcome({ damage, evidence, outcome, status, triedIn }: CriterionVerdict): Outcome {
+function judgedOutcome({ brokenTests, damage, evidence, outcome, status, triedIn }: CriterionVerdict): Outcome {
   const judged = toOutcome(outcome ?? { is: status === 'met' ? 'done' : 'partial' });
-  return { ...judged, evidence, ...present({ damage, triedIn }) };
+  return { ...judged, evidence, ...present({ damage, brokenTests, triedIn }) };
 }
 
 function toOutcome({ is, of, reason }: ItemOutcome): Outcome {

@@ -5,7 +5,7 @@ import type { CriterionVerdict, RunGoal } from '../goal/goal.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from './issue-reading.ts';
-import { type ItemCommit, type ItemJson, isItemAnswer } from './item.ts';
+import { type ItemCause, type ItemCommit, type ItemJson, isItemAnswer } from './item.ts';
 import { itemState, withState } from './item-state.ts';
 import { listNeededCommits } from './needs.ts';
 
@@ -24,13 +24,13 @@ export interface ItemHistory {
   readonly verdict: CriterionVerdict | undefined;
 }
 
-/** The fields of an item that say where its work is. `reason` is present if it has gone with another item. */
-type Delivery = Pick<ItemJson, 'delivery' | 'reason' | 'takenOutBy'> & { readonly isGivenUp: boolean };
+/** The fields of an item that say where its work is. `cause` and `reason` are those of `findGivingUp`. */
+type Delivery = Pick<ItemJson, 'cause' | 'delivery' | 'reason' | 'takenOutBy'> & { readonly isGivenUp: boolean };
 
 /** Where the work on an item stands. `all` are the tasks of its run, with their reverts marked. */
 export function findDelivery(item: ItemHistory, goal: RunGoal, all: readonly TaskJson[]): Delivery {
   const { claimed, id, tasks } = item;
-  const { index: givenUpAt, reason } = findGivingUp(id, all) ?? { index: 0 };
+  const { cause, index: givenUpAt, reason } = findGivingUp(id, all) ?? { index: 0 };
   const { removal, revert } = findRemovals(id, all);
   // Without a tester, nobody can find that an item works although a part of it was reverted.
   const isClaimedUnmet = claimed === 'unmet' || revert !== undefined || tasks.some(({ revertedBy }) => revertedBy);
@@ -45,7 +45,8 @@ export function findDelivery(item: ItemHistory, goal: RunGoal, all: readonly Tas
   const delivery = chooseDelivery(item, { all, goal, isGivenUp });
   return {
     isGivenUp,
-    ...present({ delivery, takenOutBy: removal && bareId(removal.id), reason: isGivenUp ? reason : undefined }),
+    ...present({ delivery, takenOutBy: removal && bareId(removal.id) }),
+    ...(isGivenUp && present({ cause, reason })),
   };
 }
 
@@ -71,40 +72,53 @@ function lastWorkedAt(tasks: readonly TaskJson[]): number {
   return Math.max(0, ...completed, ...answers.map(({ submittedIndex }) => submittedIndex));
 }
 
+/** A cause, and its wording. */
+interface Explanation {
+  readonly cause: ItemCause;
+  readonly reason: string;
+}
+
 /** When the run last gave up on an item: after a goal check, because its issue was closed, or because it needs another that was taken out. */
 export function findGivingUp(
   id: string,
   all: readonly TaskJson[],
-): { readonly index: number; readonly reason?: string } | undefined {
+): (Partial<Explanation> & { readonly index: number }) | undefined {
   return all
     .flatMap((task) => {
       const { finishedIndex, givenUp, result, state, takesOut } = task;
       if (givenUp?.items.includes(id)) return { index: givenUp.index };
       if (takesOut?.includes(id)) {
-        const reason = explainRemoval(id, task, all);
-        return reason === undefined ? [] : { index: task.submittedIndex, reason };
+        const why = explainRemoval(id, task, all);
+        return why === undefined ? [] : { index: task.submittedIndex, ...why };
       }
       if (takesOut === undefined || state !== 'completed') return [];
       const claim = result?.items?.find((one) => one.id === id && (one.is === 'partial' || one.is === 'open'));
-      const reason = `It needs ${claim?.of ?? takesOut.join(', ')}, which was taken out. ${claim?.reason ?? ''}`.trim();
-      return claim === undefined ? [] : { index: finishedIndex ?? 0, reason };
+      if (claim === undefined) return [];
+      return {
+        index: finishedIndex ?? 0,
+        ...explainNeed(claim.of === undefined ? takesOut : [claim.of], claim.reason),
+      };
     })
     .at(-1);
 }
 
 /** Why `removal` takes out an item, if the cause is not that a check has found it unmet. */
-function explainRemoval(id: string, removal: TaskJson, all: readonly TaskJson[]): string | undefined {
+function explainRemoval(id: string, removal: TaskJson, all: readonly TaskJson[]): Explanation | undefined {
   const needed = listNeededCommits(id, all).find(({ item = '' }) => removal.takesOut?.includes(item));
-  if (needed && removal.state !== 'cancelled') return `It needs ${needed.item}, which was taken out.`;
-  return removal.source === NOT_PLANNED_SOURCE ? NOT_PLANNED_REASON : undefined;
+  if (needed?.item && removal.state !== 'cancelled') return explainNeed([needed.item]);
+  if (removal.source === NOT_PLANNED_SOURCE) return { cause: { kind: 'dismissed' }, reason: NOT_PLANNED_REASON };
+  return undefined;
 }
 
-/** The reason with which the log cancels a removal, because one of its items is merged. The others get a new one. */
-export const MERGED_REMOVAL_REASON = 'the pull request with that work was merged';
+function explainNeed(items: readonly string[], detail = ''): Explanation {
+  const reason = `It needs ${items.join(', ')}, which was taken out. ${detail}`.trim();
+  return { cause: { kind: 'needs', items }, reason };
+}
 
 /** Whether a user has dropped or reverted a task that was to take the item out. The run then leaves the item to them. */
 export function isRemovalRefused(id: string, all: readonly TaskJson[]): boolean {
-  const isDropped = ({ reason, state }: TaskJson): boolean => state === 'cancelled' && reason !== MERGED_REMOVAL_REASON;
+  // The log cancels a removal when one of its items is merged. The others then get a new one.
+  const isDropped = ({ cancelledBy, state }: TaskJson): boolean => state === 'cancelled' && cancelledBy !== 'merge';
   return all.some((task) => task.takesOut?.includes(id) && (isDropped(task) || task.revertedBy));
 }
 
@@ -139,7 +153,7 @@ export function undoesMergedWork(
 }
 
 /** The record of an item that `isGone`. Its verdict no longer applies. */
-export function asGone(item: ItemJson): ItemJson {
+export function asGone({ cause: _outdated, ...item }: ItemJson): ItemJson {
   const reason = 'Its changes were removed after their delivery.';
   return withState(
     { ...item, reason },

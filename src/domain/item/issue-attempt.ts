@@ -36,6 +36,8 @@ export interface IssueAttempt {
   readonly account: string;
   /** The id of the item that it repeats or waits for. */
   readonly of?: string | undefined;
+  /** The ids of the items that it needs, if it was given up because they were taken out. */
+  readonly needs?: readonly string[];
   /** Its change, oldest first, also if that was taken out. */
   readonly commits: readonly string[];
   /** The local branch that has received its work. */
@@ -97,7 +99,7 @@ function findSharedPull(
 
 type Work = Pick<
   IssueAttempt,
-  'account' | 'commits' | 'isCutShort' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
+  'account' | 'commits' | 'isCutShort' | 'needs' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
 > & {
   readonly isHeld: boolean;
   /** Whether it has landed before the rest of its run. */
@@ -105,7 +107,7 @@ type Work = Pick<
 };
 
 function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): Work {
-  const { commits = [], needs = [], of, pullRequest, reason } = item;
+  const { cause, commits = [], needs = [], of, pullRequest, reason } = item;
   const { delivery, evidence } = itemState(item);
   const tasks = all.filter(({ id }) => item.tasks.includes(bareId(id)));
   const { isHeld, outcome } = findOutcome(item, run, tasks);
@@ -115,6 +117,7 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
     ...{ outcome, of, pullRequest, isHeld, hasLandedEarly: delivery === 'landed' },
+    ...(cause?.kind === 'needs' && { needs: cause.items }),
     pendingRevert: findPendingRevert(run, item),
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),

@@ -2,6 +2,10 @@
 
 import type { ItemJson } from './item.ts';
 
+/** `duplicate`: the issue was closed as one. `rejected`: its pull request was closed unmerged. */
+export const ISSUE_CAUSES = ['duplicate', 'rejected'] as const;
+export type IssueCause = (typeof ISSUE_CAUSES)[number];
+
 /** How the issue of an item has changed since it was planned. */
 export interface IssueChange {
   /** The id of the item. */
@@ -10,6 +14,8 @@ export interface IssueChange {
   readonly text: string;
   /** Present if it was closed as not planned, or as a duplicate whose work no other item needs, or if its pull request was closed. */
   readonly isNotPlanned?: true;
+  /** Those of the causes that apply, in the order of `ISSUE_CAUSES`. From log level 15. */
+  readonly causes?: readonly IssueCause[];
 }
 
 /** The latest reading of the issues before a landing. */
@@ -27,24 +33,16 @@ export const NOT_PLANNED_SOURCE = 'raft-manager:not-planned';
 /** The `reason` of such an item. */
 export const NOT_PLANNED_REASON = 'Its issue was closed as not planned. Reopen it before another try.';
 
-/** The clause of `IssueChange.text` for an issue whose work the maintainer has rejected. */
-export const REJECTED_CLAUSE = 'was in a pull request that was closed unmerged';
-
-/** The clause of `IssueChange.text` for a closed issue. `stateReason` is GitHub's. */
-export function describeClosing(stateReason: string | null | undefined): string {
-  return `was closed${stateReason ? ` as ${stateReason.toLowerCase().replace('_', ' ')}` : ''}`;
-}
-
-const OTHER_REASONS = [
-  [describeClosing('DUPLICATE'), 'Its issue was closed as a duplicate. Reopen it before another try.'],
-  [REJECTED_CLAUSE, 'Its pull request was closed unmerged.'],
-] as const;
+const OTHER_REASONS: Readonly<Record<IssueCause, string>> = {
+  duplicate: 'Its issue was closed as a duplicate. Reopen it before another try.',
+  rejected: 'Its pull request was closed unmerged.',
+};
 
 /** Corrects the reason of the items that were taken out like those that are not planned. Their task does not tell them apart. */
 export function withDismissalReasons(items: readonly ItemJson[], { changes }: IssueReading): readonly ItemJson[] {
   return items.map((item) => {
-    const change = item.reason === NOT_PLANNED_REASON ? changes.find((one) => one.item === item.id) : undefined;
-    const [, reason] = OTHER_REASONS.find(([clause]) => change?.text.includes(clause)) ?? [];
-    return reason === undefined ? item : { ...item, reason };
+    const change = item.cause?.kind === 'dismissed' ? changes.find((one) => one.item === item.id) : undefined;
+    const cause = change?.causes?.[0];
+    return cause === undefined ? item : { ...item, reason: OTHER_REASONS[cause] };
   });
 }

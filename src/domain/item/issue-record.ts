@@ -152,13 +152,14 @@ function findPull(
   return pulls?.get(pullRequest);
 }
 
+/** The id of an item that stands for an issue, or an agent's reference to one. The group is its number. */
+const ISSUE_NAME = /(?:\b(?:item|context)-|(?<!\w)#)(\d{1,9})\b/g;
+
 /** The sources of the issues that an attempt has named in its question, or as what a failed item needs. */
-export function listAwaitedIssues({ account, of = '', outcome, source }: IssueAttempt): readonly string[] {
+export function listAwaitedIssues({ account, needs = [], of = '', outcome, source }: IssueAttempt): readonly string[] {
   if (outcome !== 'asked' && outcome !== 'given-up') return [];
-  const name = outcome === 'asked' ? /(?:\b(?:item|context)-|(?<!\w)#)(\d{1,9})\b/g : /\bneeds item-(\d{1,9})\b/gi;
-  const sources = [...`needs ${of}\n${account}`.matchAll(name)].map(([, number = '']) =>
-    source.replace(/\d+$/, number),
-  );
+  const names = [of, ...(outcome === 'asked' ? [account] : needs)].join('\n');
+  const sources = [...names.matchAll(ISSUE_NAME)].map(([, number = '']) => source.replace(/\d+$/, number));
   return [...new Set(sources)].filter((other) => other !== source);
 }
 

@@ -63,6 +63,13 @@ export interface ItemProof extends TestProof {
   readonly item: string;
 }
 
+/** Why a run has given up on an item that no check has found unmet. */
+export type ItemCause =
+  /** The maintainer has closed its issue or its pull request. */
+  | { readonly kind: 'dismissed' }
+  /** It needs the items with these ids, which were taken out. */
+  | { readonly kind: 'needs'; readonly items: readonly string[] };
+
 /** An item of a run, and what has become of it. */
 export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<PlannedItem, 'source'> {
   readonly id: string;
@@ -80,6 +87,10 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly triedIn?: string;
   /** Present if it is unmet because of known damage: the summaries of those findings. */
   readonly damage?: readonly string[];
+  /** Present if earlier tests fail as part of that damage: the keys by which an acceptance names them. */
+  readonly brokenTests?: readonly string[];
+  /** Present if the run has given up on it for such a cause, which `reason` then has in words. */
+  readonly cause?: ItemCause;
   /** Present if it is done, and its tests were tried on the base during a check. */
   readonly tests?: TestProof;
   /** The bare ids of the tasks that were to do it, and of those that were to repair it while it was unmet. */

@@ -2,8 +2,8 @@
 
 import { isPassing, type RunGoal } from '../goal/goal.ts';
 import { type CheckRound, checkRounds } from '../goal/round.ts';
+import { itemsOfProposal } from '../old-records/texts.ts';
 import type { TaskJson } from '../task/task.ts';
-import { listWords } from './item.ts';
 
 /**
  * The bare ids of the tasks that the planner has added or changed for each item. A task counts for the unmet items that it
@@ -13,9 +13,9 @@ export function findItemRepairs(goal: RunGoal, tasks: readonly TaskJson[]): Read
   const repairs = new Map(goal.criteria.flatMap(({ id, item }) => (item ? [[id, new Set<string>()] as const] : [])));
   const rounds = checkRounds(tasks);
   for (const { result, submittedIndex } of tasks.filter((task) => task.result?.proposed)) {
-    const proposed = (result?.proposed ?? []).map(({ id, prompt, title }) => ({
-      id,
-      named: listWords(`${title} ${prompt}`).filter((word) => repairs.has(word)),
+    const proposed = (result?.proposed ?? []).map((task) => ({
+      id: task.id,
+      named: itemsOfProposal(task).filter((id) => repairs.has(id)),
     }));
     const round = rounds.findLast(([first]) => first.submittedIndex < submittedIndex);
     // Before any check, the planner may have moved an item out of a task that has failed.

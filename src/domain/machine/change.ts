@@ -201,6 +201,7 @@ const HASHED_MARKS = [
   'isLanded',
   'mergedIn',
   'goneItems',
+  'whyUndivided',
 ] as const;
 
 /** Hashes small fields always, large ones only when replaced: unchanged parts are shared between records. */

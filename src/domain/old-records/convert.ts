@@ -6,15 +6,36 @@
  * to itself. The findings of a run depend on all its tasks, so `findings/collect.ts` calls `finding-lists.ts` for them.
  */
 import type { AccountHold } from '../commands/command.ts';
+import type { IssueReading } from '../item/issue-reading.ts';
+import type { ItemJson } from '../item/item.ts';
 import { shortName } from '../machine/sites.ts';
+import type { MergeRequest } from '../queue/queue-record.ts';
 import { markParked } from '../task/attempt-outcome.ts';
 import type { TaskJson, TaskRecord } from '../task/task.ts';
-import { noteKind, parseAnswer, parseCause, withCoverage } from './texts.ts';
+import {
+  causesOfChange,
+  namesMerge,
+  noteKind,
+  parseAnswer,
+  parseCause,
+  parseFixedOfBase,
+  parseNeededItems,
+  parseWhyUndivided,
+  withCoverage,
+} from './texts.ts';
 
 /** The task as today's release would have recorded it. */
 export function convertTask<Task extends TaskJson>(task: Task): Task {
   // `withAnswer` recognizes an old record by its notes, so it precedes their conversion.
-  return withParkedAttempts(withCoverages(withNoteKinds(withAnswer(withCause(task)))));
+  return withParkedAttempts(withCoverages(withNoteKinds(withAnswer(withCause(withItemFacts(task))))));
+}
+
+/** Before the rule `itemFacts`, only a reason said what has cancelled a removal, and only a note why a change is undivided. */
+function withItemFacts<Task extends TaskJson>(task: Task): Task {
+  const { cancelledBy, merged, notes, reason, state, takesOut } = task;
+  if (state === 'cancelled' && takesOut && !cancelledBy && namesMerge(reason)) return { ...task, cancelledBy: 'merge' };
+  const whyUndivided = merged && task.whyUndivided === undefined ? parseWhyUndivided(notes) : undefined;
+  return whyUndivided === undefined ? task : { ...task, whyUndivided };
 }
 
 /** A claimant may also leave out the cause. A worker that has none states null. */
@@ -62,4 +83,23 @@ export function approvedCommitOf({ approvals, approvedCommit, notes }: TaskRecor
 /** The hold with a name that can be shown. Before the rule `shortAccountNames`, it could be a command line with a key. */
 export function convertHold<Hold extends AccountHold & { readonly account: string }>(hold: Hold): Hold {
   return { ...hold, account: shortName(hold.account) };
+}
+
+/** The request with the `fixedOfBase` of its rejection. */
+export function convertRequest(request: MergeRequest): MergeRequest {
+  const { rejection } = request;
+  if (rejection?.code !== 'BASE_FAILING' || rejection.fixedOfBase !== undefined) return request;
+  const fixedOfBase = parseFixedOfBase(rejection.output);
+  return fixedOfBase === undefined ? request : { ...request, rejection: { ...rejection, fixedOfBase } };
+}
+
+/** The reading with the `causes` of each change. */
+export function convertReading(reading: IssueReading): IssueReading {
+  return { ...reading, changes: reading.changes.map((change) => ({ ...change, causes: causesOfChange(change) })) };
+}
+
+/** An item of an archive with the `cause` that says which items it needs. The log derives that from its tasks. */
+export function convertItem(item: ItemJson): ItemJson {
+  const items = item.cause === undefined ? parseNeededItems(item.reason ?? '') : [];
+  return items.length === 0 ? item : { ...item, cause: { kind: 'needs', items } };
 }

@@ -4,6 +4,9 @@
  */
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
+import type { ProposedTask } from '../goal/goal.ts';
+import { ISSUE_CAUSES, type IssueCause, type IssueChange } from '../item/issue-reading.ts';
+import { listWords } from '../item/item.ts';
 import { type FailureCause, LIMIT_KINDS } from '../task/cause.ts';
 import { grantableCommands } from '../task/denial.ts';
 import { REVIEW_COVERAGES, type Review } from '../task/evidence.ts';
@@ -12,6 +15,13 @@ import type { TaskJson } from '../task/task.ts';
 
 const UNENFORCED_BUDGET =
   /(cannot enforce the (\w+) budget.*); (remove the budget with "raft-manager swarm budget --none(?: --run (\S+))?".*)/;
+
+const UNDIVIDED = 'The task lands as one commit instead of one for each item: ';
+
+const CAUSE_CLAUSES: Readonly<Record<IssueCause, string>> = {
+  duplicate: 'was closed as duplicate',
+  rejected: 'was in a pull request that was closed unmerged',
+};
 
 const COVERAGE_MARKS = { partial: '(partial review) ', unknown: '(may be a partial review) ' } as const;
 
@@ -60,4 +70,36 @@ export function withCoverage(review: Review): Review {
   return coverage === undefined
     ? review
     : { coverage, ...review, summary: review.summary.slice(COVERAGE_MARKS[coverage].length) };
+}
+
+/** The stored items of a proposed task, or else the words of its text that may be their ids. */
+export function itemsOfProposal({ items, prompt, title }: ProposedTask): readonly string[] {
+  return items ?? listWords(`${title} ${prompt}`);
+}
+
+/** The number of fixed failures of the base, from the last line of the output of a rejection. */
+export function parseFixedOfBase(output: string): number | undefined {
+  const count = /\[lines with failures of the base that are gone: (\d+)\]\n$/.exec(output)?.[1];
+  return count === undefined ? undefined : Number(count);
+}
+
+/** The reason in the latest note which says that a change was not divided. The merge queue may write other lines before it. */
+export function parseWhyUndivided(notes: readonly Note[]): string | undefined {
+  const lines = notes.flatMap(({ text }) => text.split('\n'));
+  return lines.findLast((line) => line.startsWith(UNDIVIDED))?.slice(UNDIVIDED.length);
+}
+
+/** Whether the reason of a cancelled removal says that the maintainer has merged the work. */
+export function namesMerge(reason: string): boolean {
+  return reason === 'the pull request with that work was merged';
+}
+
+/** The stored causes of a change to an issue, or else those that its text names. */
+export function causesOfChange({ causes, text }: IssueChange): readonly IssueCause[] {
+  return causes ?? ISSUE_CAUSES.filter((cause) => text.includes(CAUSE_CLAUSES[cause]));
+}
+
+/** The ids of the items that the reason of an item names as needed and taken out. */
+export function parseNeededItems(reason: string): readonly string[] {
+  return /^It needs (\S+(?:, \S+)*), which was taken out\./.exec(reason)?.[1]?.split(', ') ?? [];
 }

@@ -5,6 +5,7 @@ import type { FullId } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import type { CommandOf } from '../commands/command.ts';
+import { applies } from '../commands/level-rules.ts';
 import type { RequestId, Rewrite } from '../commands/queue-command.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { goalStanding } from '../goal/standing.ts';
@@ -121,7 +122,9 @@ function decide(change: Change, stacked: Decide['tasks'][0], command: Decide): M
     ...present({ output: output === undefined ? undefined : clip(output, MAX_NOTE_CHARS) }),
   } as const;
   const phase = record.phase.state === 'parked' ? ({ state: 'queued', notBefore: 0 } as const) : record.phase;
-  const decided = { ...record, merge, phase, reason: '' };
+  const isDivisible = record.spec.worktree?.commitPerItem && applies('itemFacts', change.state);
+  const undivided = isDivisible && { whyUndivided: whyUndivided ?? record.whyUndivided ?? null };
+  const decided = { ...record, merge, phase, reason: '', ...undivided };
   const notes = [
     flaky !== undefined && `flaky: ${flaky}, then passed on the same files`,
     whyUndivided && undividedNote(whyUndivided),

@@ -7,6 +7,7 @@ import type { TaskSpec } from '../commands/command.ts';
 import type { RequestId } from '../commands/queue-command.ts';
 import { MERGE } from '../machine/glob.ts';
 import type { MachineState } from '../machine/state.ts';
+import { convertRequest } from '../old-records/convert.ts';
 import { type SandboxSpec, sandboxSpecOf } from '../task/sandbox.ts';
 import { leaseOf, type TaskRecord } from '../task/task.ts';
 import type { WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
@@ -99,7 +100,7 @@ export function viewOfQueue(state: MachineState, name: string): QueueView | unde
   const queue = state.queues.get(name);
   if (queue === undefined) return undefined;
   const requests = requestersOf(state, name).flatMap((record) => {
-    const { result, slot: _slot, ...request } = record.merge;
+    const { result, slot: _slot, ...request } = convertRequest(record.merge);
     const delay = request.status === 'deferred' && { waitsFor: record.reason };
     return checkedTask(record).map((task): RequestView => ({ ...task, ...request, ...delay, outcome: result.work }));
   });

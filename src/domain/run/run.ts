@@ -11,6 +11,7 @@ import type { ItemClaim } from '../item/item.ts';
 import { listDroppedItems } from '../item/later-outcomes.ts';
 import { type ItemPull, withPullRequests } from '../item/pulls.ts';
 import type { MachineState } from '../machine/state.ts';
+import { convertReading } from '../old-records/convert.ts';
 import { type QueueJson, toQueueJson } from '../queue/queue-view.ts';
 import { waitsForPerson } from '../task/decision.ts';
 import { isRevert, markReverted, revertedAmong } from '../task/reverts.ts';
@@ -369,11 +370,12 @@ function sharingOf(state: MachineState, run: RunRecord, tasks: readonly TaskReco
 /** Undefined if its plan has none. */
 export function goalOfRun(
   state: MachineState,
-  { finalHead, id, issues, phase, plan, pulls = [] }: RunRecord,
+  { finalHead, id, issues: stored, phase, plan, pulls = [] }: RunRecord,
 ): GoalJson | undefined {
   const queue = state.queues.get(id);
   const goal = plan.goal && toGoalJson(plan.goal, tasksOfRun(state, id), finalHead ?? queue?.head ?? plan.base);
   const isInRepair = queue?.fallback !== undefined && !hasEnded(phase);
+  const issues = stored && convertReading(stored);
   const items = goal?.items && withPullRequests(issues ? withDismissalReasons(goal.items, issues) : goal.items, pulls);
   return goal && { ...goal, ...present({ issues, items }), ...(isInRepair && { isInRepair }) };
 }

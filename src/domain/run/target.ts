@@ -4,7 +4,6 @@ import { present } from '#base/values/present.ts';
 import type { CommandOf } from '../commands/command.ts';
 import type { TaskResult } from '../commands/result.ts';
 import { collectItems } from '../item/collect.ts';
-import { MERGED_REMOVAL_REASON } from '../item/delivery.ts';
 import { accept, type Change, putRun, putTask, unknownRun } from '../machine/change.ts';
 import { cancel } from '../task/lifecycle.ts';
 import { bareId } from '../task/task-id.ts';
@@ -41,7 +40,7 @@ export function recordTarget(
   const kept = readItems().filter(({ commits }) => commits?.every(({ task }) => merged.includes(task)));
   for (const { id: taskId, spec } of tasks) {
     if (kept.some(({ id }) => spec.worktree?.takesOut?.includes(id)))
-      cancel(change, { kind: 'cancel', taskId, reason: MERGED_REMOVAL_REASON });
+      cancel(change, { kind: 'cancel', taskId, reason: 'the pull request with that work was merged' }, 'merge');
   }
   putRun(change, run, 'reported');
   return accept({ runId });

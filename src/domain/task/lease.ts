@@ -17,7 +17,15 @@ import { evictConversations, resumesAfterEnd, withoutConversation } from './conv
 import { queueTask, updateDependents } from './dependencies.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { POST_HOOK_MISSED, postHookFate } from './post-hook.ts';
-import { type Lease, type TaskPhase, type TaskRecord, withLast, withoutPendingReview, withoutRequest } from './task.ts';
+import {
+  type EndedPhase,
+  type Lease,
+  type TaskPhase,
+  type TaskRecord,
+  withLast,
+  withoutPendingReview,
+  withoutRequest,
+} from './task.ts';
 import type { Usage } from './usage.ts';
 
 /** Grants the lease on a ready task. An assigned worker starts later; a claimant has started already. */
@@ -260,11 +268,11 @@ function park(change: Change, parked: TaskRecord, request: TaskRecord['merge']):
 export function finishTask(
   change: Change,
   record: TaskRecord,
-  end: { readonly state: 'completed' | 'failed' | 'cancelled'; readonly reason: string },
+  { cancelledBy, reason, state }: { readonly reason: string } & Pick<EndedPhase, 'cancelledBy' | 'state'>,
 ): void {
-  const phase: TaskPhase = { state: end.state, endedAt: change.at, finishedIndex: change.index };
+  const phase: TaskPhase = { state, endedAt: change.at, finishedIndex: change.index, ...present({ cancelledBy }) };
   const { pendingReview: _pending, ...rest } = withoutDeclines(withoutRequest(record));
-  const finished = { ...rest, phase, reason: end.reason };
+  const finished = { ...rest, phase, reason };
   putTask(change, resumesAfterEnd(change.state, finished) ? finished : withoutConversation(finished));
   if (finished.saved !== undefined) evictConversations(change);
   updateDependents(change, record.id);

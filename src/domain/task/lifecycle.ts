@@ -31,7 +31,7 @@ import { addMessage } from './messages.ts';
 import { AGENT_UNAVAILABLE } from './named-agent.ts';
 import { hasMessageAfter } from './note.ts';
 import { withReviewsFor } from './review.ts';
-import { leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
+import { type Canceller, leaseOf, type SavedState, type TaskRecord, withoutRequest } from './task.ts';
 import { isNothing } from './usage.ts';
 import type { WorktreeResult } from './worktree.ts';
 
@@ -52,8 +52,8 @@ export function start(change: Change, command: CommandOf<'start'>): TaskResult<'
 export function note(change: Change, command: CommandOf<'note'>): TaskResult<'note'> {
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  const { record, lease } = held;
-  const renewedRecord = { ...record, phase: renewed(record.phase, change.index) };
+  const [{ record, lease }, { whyUndivided }] = [held, command];
+  const renewedRecord = { ...record, phase: renewed(record.phase, change.index), ...present({ whyUndivided }) };
   // Logs of every level may have the question of a claimant without `isStop`.
   const unmarked = change.state.instances.has(lease.holder) ? 'remark' : noteKind({ text: command.text });
   addNote(change, renewedRecord, { agent: lease.holder, text: command.text, kind: command.isStop ? 'stop' : unmarked });
@@ -137,7 +137,11 @@ export function release(change: Change, command: CommandOf<'release'>): TaskResu
 }
 
 /** Cancels a task at once. Its worker is told by a watch event, or when its fence is refused. */
-export function cancel(change: Change, { taskId, reason }: CommandOf<'cancel'>): TaskResult<'cancel'> {
+export function cancel(
+  change: Change,
+  { taskId, reason }: CommandOf<'cancel'>,
+  cancelledBy: Canceller = 'request',
+): TaskResult<'cancel'> {
   const record = change.state.tasks.get(taskId);
   if (record === undefined) return unknownTask(taskId);
   const { state } = record.phase;
@@ -149,7 +153,8 @@ export function cancel(change: Change, { taskId, reason }: CommandOf<'cancel'>):
   if (refusal !== undefined) return refusal;
   const lease = leaseOf(record);
   const ended = lease === undefined ? record : endLease(change, { ok: true, record, lease }, { outcome: 'cancelled' });
-  finishTask(change, ended, { state: 'cancelled', reason });
+  const mark = record.spec.worktree?.takesOut && applies('itemFacts', change.state) && { cancelledBy };
+  finishTask(change, ended, { state: 'cancelled', reason, ...mark });
   return accept({ taskId });
 }
 

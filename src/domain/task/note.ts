@@ -27,6 +27,14 @@ export interface Note {
   readonly deliveredAt?: number | null;
 }
 
+/** What an attempt states as data when it adds a note. */
+export interface NoteMarks {
+  /** Gives the note the kind `stop`. From log level 10. */
+  readonly isStop?: true;
+  /** Becomes the `whyUndivided` of the task. From log level 15. */
+  readonly whyUndivided?: string;
+}
+
 /** A user's message to the agent of a task. */
 export interface MessageJson {
   readonly by: string;

@@ -43,6 +43,7 @@ export function toJson(record: TaskRecord): TaskJson<FullId> {
       abandoned: abandonedOf(record),
       givenUp: record.givenUp,
       takesOut: spec.worktree?.takesOut,
+      whyUndivided: record.whyUndivided,
       isLanded: record.isLanded,
       mergedIn: record.mergedIn,
       goneItems: record.goneItems,
@@ -88,8 +89,9 @@ function abandonedOf({ abandoned, phase, spec }: TaskRecord): true | undefined {
   return phase.state === 'cancelled' || spec.role !== undefined ? abandoned : undefined;
 }
 
-/** The cause for which the latest attempt has parked the task. A retry, a cancel or a new gate outdates it. */
-function causeOf({ last, phase }: TaskRecord): Pick<TaskJson, 'cause'> {
+/** What has cancelled the task, or why its latest attempt has parked it. A retry, a cancel or a new gate outdates the latter. */
+function causeOf({ last, phase }: TaskRecord): Pick<TaskJson, 'cancelledBy' | 'cause'> {
+  if (phase.state === 'cancelled') return present({ cancelledBy: phase.cancelledBy });
   return phase.state === 'parked' && phase.cause !== 'gate' ? present({ cause: last?.cause }) : {};
 }
 

@@ -51,13 +51,20 @@ export type TaskPhase =
   | { readonly state: 'queued' /** Wall clock in ms; 0: at once. */; readonly notBefore: number }
   | { readonly state: 'assigned'; readonly lease: Lease }
   | { readonly state: 'running'; readonly lease: Lease; readonly startedAt: number }
-  | {
-      readonly state: 'completed' | 'failed' | 'cancelled';
-      readonly endedAt: number;
-      readonly finishedIndex: number;
-    }
+  | EndedPhase
   | { readonly state: 'blocked'; readonly by: FullId }
   | { readonly state: 'parked'; readonly cause: 'gate' | 'losses' | 'asked' | 'budget' };
+
+export interface EndedPhase {
+  readonly state: 'completed' | 'failed' | 'cancelled';
+  readonly endedAt: number;
+  readonly finishedIndex: number;
+  /** Only for a task that was to take items out. */
+  readonly cancelledBy?: Canceller;
+}
+
+/** What has cancelled a removal: a `cancel` command, or the maintainer's merge of the work that it was to take out. */
+export type Canceller = 'merge' | 'request';
 
 /**
  * What an unfinished task is doing, in more detail than its state.
@@ -135,6 +142,8 @@ export interface TaskRecord extends GoalMarks {
   readonly unresolvedReview?: UnresolvedReview & { readonly index: number };
   /** It required a review until `revise` removed its reviewer. */
   readonly reviewDropped?: true;
+  /** Why its change last could not be divided into items. Null if it was merged with `commitPerItem`, and that never happened. */
+  readonly whyUndivided?: string | null;
   readonly pendingReview?: PendingReview;
   readonly reviewSpending?: ReviewSpending;
   readonly secondPass?: SecondPass;
@@ -197,6 +206,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly givenUp?: GoalMarks['givenUp'];
   /** Present if the run has added it to take these items out of the result. */
   readonly takesOut?: readonly string[];
+  /** Present if such a task was cancelled by itself, and not with its run or a repair. */
+  readonly cancelledBy?: Canceller;
   /** Present if its work has landed early, while other tasks were left. */
   readonly isLanded?: true;
   /** Present if that landing was a pull request: a commit of its base that has received the task. */
@@ -264,6 +275,8 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly revertedBy?: string;
   /** Its commits, oldest first and up to `commit`. Present if it was merged in parts, or a fold has joined or removed one. */
   readonly parts?: readonly MergedPart[];
+  /** Why its change last could not be divided into items. Null or absent if that has not happened. */
+  readonly whyUndivided?: string | null;
   /** The items that began in this task and were reverted by themselves. Readers add them, like `revertedBy`. */
   readonly revertedItems?: readonly RevertedTask[];
   readonly verified: boolean;

@@ -35,6 +35,8 @@ export interface WorktreeSpec {
   readonly takesOut?: readonly string[];
   /** The summaries of the known damage that a user has accepted with the answer that this task continues. From log level 15. */
   readonly accepts?: readonly string[];
+  /** The `brokenTests` of that damage. From log level 15. */
+  readonly acceptsTests?: readonly string[];
   /** The task may change, skip and remove tests without approval. */
   readonly testChanges?: 'allow';
   /** The task may loosen the settings and scripts that `verify` uses, and suppress warnings, without approval. */

@@ -7,7 +7,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { type IssueName, parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { listText, shortened } from '#base/values/text.ts';
-import { describeClosing, type IssueChange, type IssueReading, REJECTED_CLAUSE } from '#domain/item/issue-reading.ts';
+import type { IssueCause, IssueChange, IssueReading } from '#domain/item/issue-reading.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { type IssueSection, isSection, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { Permissions } from '../import/github-access.ts';
@@ -80,6 +80,7 @@ interface ComparedIssue extends NamedIssue {
   readonly dismissal: Dismissal | undefined;
   /** How the issue has changed. */
   readonly clauses: readonly string[];
+  readonly causes: readonly IssueCause[];
 }
 
 /** Compares issues that are all in one repository. */
@@ -103,7 +104,8 @@ async function compareIssues(
     const section = sections.find(({ id }) => id === one.item.id);
     const edits = issue && section && one.item.delivery !== 'landed' ? describeEdits(issue, section, permissions) : [];
     const dismissal = findDismissal(duplicates.find(({ number }) => number === issue?.number) ?? issue, host);
-    return { ...one, dismissal, clauses: [...describeState(issue), ...edits] };
+    const causes = dismissal?.as === 'duplicate' ? (['duplicate'] as const) : [];
+    return { ...one, dismissal, causes, clauses: [...describeState(issue), ...edits] };
   });
 }
 
@@ -113,11 +115,12 @@ function withRejection(
   { earlier, rejected }: Pick<QuotedBacklog, 'earlier'> & { readonly rejected: readonly string[] },
 ): ComparedIssue {
   const { delivery, id, state, takenOutBy } = issue.item;
-  const clauses = [...issue.clauses, REJECTED_CLAUSE];
+  const clauses = [...issue.clauses, 'was in a pull request that was closed unmerged'];
+  const marked: ComparedIssue = { ...issue, clauses, causes: [...issue.causes, 'rejected'] };
   if (takenOutBy === undefined && delivery !== 'landed' && rejected.includes(issue.number))
-    return { ...issue, clauses, dismissal: { as: 'not-planned' } };
-  const wasRejected = earlier?.changes.some(({ item, text }) => item === id && text.includes(REJECTED_CLAUSE));
-  return wasRejected && takenOutBy !== undefined && state === 'unmet' ? { ...issue, clauses } : issue;
+    return { ...marked, dismissal: { as: 'not-planned' } };
+  const wasRejected = earlier?.changes.some(({ causes, item }) => item === id && causes?.includes('rejected'));
+  return wasRejected && takenOutBy !== undefined && state === 'unmet' ? marked : issue;
 }
 
 /** `host` is the start of the source of an issue on the same server. */
@@ -131,10 +134,11 @@ function findDismissal(issue: Issue | undefined, host: string): Dismissal | unde
 function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): readonly IssueChange[] {
   const dismissals = new Map(compared.flatMap(({ dismissal, item }) => (dismissal ? [[item.id, dismissal]] : [])));
   const needed = findNeededDuplicates(dismissals, work);
-  return compared.flatMap(({ clauses, dismissal, item: { commits, delivery, id }, number, path }) => {
+  return compared.flatMap(({ causes, clauses, dismissal, item: { commits, delivery, id }, number, path }) => {
     const line = (rest = ''): IssueChange => ({
       item: id,
       text: shortened(`${path}#${number} ${clauses.join('; it ')}${rest}`, MAX_LINE_CHARS),
+      causes,
     });
     // It is expected that an issue is closed as completed once its work has landed.
     if (delivery === 'landed') return dismissal && commits ? line(', but its work has already landed') : [];
@@ -146,7 +150,10 @@ function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): rea
 
 function describeState(issue: Issue | undefined): readonly string[] {
   if (issue === undefined) return ['was deleted or transferred'];
-  return issue.state === 'OPEN' ? [] : [describeClosing(issue.stateReason)];
+  const { state, stateReason } = issue;
+  return state === 'OPEN'
+    ? []
+    : [`was closed${stateReason ? ` as ${stateReason.toLowerCase().replace('_', ' ')}` : ''}`];
 }
 
 /** How an issue differs from its section, as clauses. They have none of its text, which no one has reviewed. */

@@ -10,6 +10,7 @@ const TABLE_ROW = /^\| (Closes )?#(\d+) \| ([0-9a-f, ]*) \| (?:[^|\\]|\\.)* \| (
 /** Matches a row for an issue, as releases up to 0.10.0 wrote it. The groups are its mark, the number of an issue that it closes or of another, and its details. */
 const ROW = /^- (?:\*\*([^*\n]+)\*\* )?.*(?:Closes #(\d+)|\(#(\d+)\))$((?:\n {2}- .*)*)/gm;
 const COMMITS = /^[0-9a-f]{8}(?:, [0-9a-f]{8})*$/;
+const NEEDS = /\bIt needs ((?:(?:item-|#)\d+, )+)which was taken out/;
 const ADVICE = /^(?:to [a-z ]+: raft-manager |continued in run|Answer in a comment)/;
 
 const OUTCOMES: readonly (readonly [RegExp, IssueOutcome])[] = [
@@ -31,6 +32,7 @@ export function listDescribedAttempts(
     outcome: isClosed ? 'fixed' : (OUTCOMES.find(([start]) => start.test(mark))?.[1] ?? 'unfinished'),
     account: isClosed ? '' : unescaped(said),
     of: /(?:item-|#)\d+/.exec(unescaped(mark))?.[0].replace('#', 'item-'),
+    needs: (NEEDS.exec(unescaped(said))?.[1]?.match(/\d+/g) ?? []).map((needed) => `item-${needed}`),
     commits: commits === '' ? [] : commits.split(', '),
   }));
 }

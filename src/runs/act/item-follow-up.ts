@@ -19,6 +19,7 @@ import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { type FoundItem, readPlannedGoal } from '../project/items.ts';
 import { findBacklogKey } from '../read/later-items.ts';
+import { readOrigins } from '../read/later-reverts.ts';
 import { checkedFollowUp, followUpId, MAX_QUOTED_CHARS } from './follow-up-task.ts';
 import { listRemovedWork } from './removed-work.ts';
 
@@ -54,7 +55,10 @@ export async function planItemFollowUp(
   const accepts = text.toLowerCase() === ACCEPTING_ANSWER ? item.damage : undefined;
   const spec = {
     ...defaults,
-    ...(accepts && defaults.worktree && { worktree: { ...defaults.worktree, accepts } }),
+    ...(accepts &&
+      defaults.worktree && {
+        worktree: { ...defaults.worktree, accepts, ...present({ acceptsTests: item.brokenTests }) },
+      }),
     id:
       request.id ??
       followUpId(
@@ -94,7 +98,12 @@ export async function describeAnswer(
 export async function withOpenItems(planned: PlannedRun, { first, run }: FoundItem): Promise<PlannedRun> {
   const whole = await readPlannedGoal(run);
   invariant(whole !== undefined, 'a run with items has a goal');
-  const goal = goalOfFollowUp(whole, first.record.goal?.items?.filter(takesFollowUp) ?? []);
+  const isFollowUp = readOrigins(run.record).itemsOf !== undefined;
+  const title = clip(`Open items${whole.title ? `: ${whole.title}` : ''}`, MAX_LINE_CHARS);
+  const goal = goalOfFollowUp(
+    isFollowUp ? whole : { ...whole, title },
+    first.record.goal?.items?.filter(takesFollowUp) ?? [],
+  );
   const tasks = planned.tasks.map((task) => ({ ...present({ goal: goal.text }), ...task }));
   return { ...planned, goal, tasks, settings: { ...planned.settings, itemsOf: findBacklogKey(run.record) } };
 }
@@ -148,6 +157,5 @@ function goalOfFollowUp(goal: RunGoal, open: readonly ItemJson[]): RunGoal {
     const outcome = { is: state === 'open' ? 'open' : 'partial', ...present(details) } as const;
     return { id, text, item: { ...present({ source }), outcome } };
   });
-  const title = clip(`Open items${goal.title ? `: ${goal.title.replace(/^Open items: /, '')}` : ''}`, MAX_LINE_CHARS);
-  return { ...goal, title, specification: `${goal.specification ?? ''}\n\n${notice}`.trim(), criteria };
+  return { ...goal, specification: `${goal.specification ?? ''}\n\n${notice}`.trim(), criteria };
 }

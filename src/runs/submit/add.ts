@@ -170,7 +170,8 @@ function stepsOf(worktree: WorktreeSpec): Partial<WorktreeSpec> {
   return {
     directory: TOP_DIRECTORY,
     ...worktreeStepsOf(worktree),
-    ...present({ accepts: worktree.accepts, reverts: worktree.reverts, revertsAlso: worktree.revertsAlso }),
+    ...present({ accepts: worktree.accepts, acceptsTests: worktree.acceptsTests }),
+    ...present({ reverts: worktree.reverts, revertsAlso: worktree.revertsAlso }),
   };
 }
 

@@ -9,7 +9,7 @@ import { type ProjectPlace, type SwarmFolder, swarmFolder } from '#base/state/st
 import type { FullId } from '#base/values/ids.ts';
 import { abandonedBy, holderOf, holdOf, lockFolder } from '#consensus/storage/folder-lock.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
-import { convertTask } from '#domain/old-records/convert.ts';
+import { convertItem, convertTask } from '#domain/old-records/convert.ts';
 import type { QueueRecord } from '#domain/queue/queue-record.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { TaskDetail } from '#domain/task/task.ts';
@@ -184,7 +184,10 @@ export function saveArchive({ root }: SwarmFolder, archive: RunArchive): void {
 
 export function readArchive(folder: SwarmFolder): RunArchive | undefined {
   const archive = readStored<RunArchive>(folder, ARCHIVE);
-  return archive && { ...archive, tasks: archive.tasks.map((task) => ({ ...task, detail: convertTask(task.detail) })) };
+  if (archive === undefined) return undefined;
+  const { goal } = archive.run;
+  const run = goal?.items ? { ...archive.run, goal: { ...goal, items: goal.items.map(convertItem) } } : archive.run;
+  return { ...archive, run, tasks: archive.tasks.map((task) => ({ ...task, detail: convertTask(task.detail) })) };
 }
 
 /** Whether nothing but the archive is left of a run. */

@@ -4,7 +4,6 @@ import type { Millis } from '#base/values/ids.ts';
 import type { Rejection } from '#domain/commands/queue-command.ts';
 import type { WorktreeResult } from '#domain/task/worktree.ts';
 import { UNCHECKED_WORK } from '#prompts/feedback.ts';
-import { countFixedFailures } from '../checks/failure-signature.ts';
 import { type CheckFailure, type CompletedAttempt, type FailedAttempt, parked } from './outcome.ts';
 
 /** A verdict that ends the attempt. */
@@ -114,7 +113,7 @@ export function countRevision(
   if (worker === 'command') return about === 'combination' ? fix(1) : undefined;
   if (about !== 'base' || rejection === undefined) return fix(MAX_FIXES);
   // Only an agent that has fixed further failures of the base is likely to fix the others.
-  const fixed = countFixedFailures(rejection);
+  const fixed = rejection.fixedOfBase ?? 0;
   const after = fixed > fixedOfBase ? fix(MAX_FIXES) : undefined;
   return after && { ...after, fixedOfBase: fixed };
 }

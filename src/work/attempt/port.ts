@@ -3,6 +3,7 @@
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { Environment } from '#definitions/hooks/environment.ts';
 import type { HookRecord, TaskFence } from '#domain/commands/command.ts';
+import type { NoteMarks } from '#domain/task/note.ts';
 import type { TaskDetail } from '#domain/task/task.ts';
 import type { HardBudget } from '../executors/calls/hard-budget.ts';
 import type { WorkEntry } from '../executors/history.ts';
@@ -32,7 +33,7 @@ export interface TaskLease {
   /** Takes the comments that the agent has not received, as one message. The caller must deliver it. */
   takeComments(): Promise<string | undefined>;
   /** Adds a note to the task. `marks` are further fields of the command `note`. */
-  note(text: string, marks?: { readonly isStop?: true }): Promise<void>;
+  note(text: string, marks?: NoteMarks): Promise<void>;
   /** Shows output to watchers. */
   showProgress(text: string, source?: OutputSource): void;
   /** Sends the pending output of `showProgress` without the usual delay. */

@@ -24,20 +24,12 @@ export function failsAlike(base: FailedRun, candidate: FailedRun): boolean {
   return known === reason && (after.lines.size > 0 || before.lines.size === 0);
 }
 
-/**
- * The last line of a rejection whose `candidate` fails as `base` does, but lacks some of its failures; otherwise empty. The
- * log has no signatures, so only this line tells the attempt that its agent makes progress.
- */
-export function fixedFailuresLine(base: FailedRun, candidate: FailedRun): string {
+/** How many lines with failures of `base` a `candidate` lacks that otherwise fails alike. */
+export function countFixedFailures(base: FailedRun, candidate: FailedRun): number {
   const { lines } = signatureOf(candidate);
   let fixed = 0;
   for (const [line, count] of signatureOf(base).lines) fixed += Math.max(0, count - (lines.get(line) ?? 0));
-  return fixed === 0 ? '' : `\n[lines with failures of the base that are gone: ${fixed}]\n`;
-}
-
-/** The number in the `fixedFailuresLine` of a rejection; 0 without one. */
-export function countFixedFailures({ output }: Pick<Failure, 'output'>): number {
-  return Number(/\[lines with failures of the base that are gone: (\d+)\]\n$/.exec(output)?.[1] ?? 0);
+  return fixed;
 }
 
 /** The normalized lines that report a failure of `candidate`, and that `base` lacks. */

@@ -24,6 +24,7 @@ test('a reading says whose work is to be taken out, is needed, or has landed', a
   }));
   const { changes, error } = await readIssueChanges({ goal: undefined, items }, { cwd: repository.top });
   expect(error).toBeUndefined();
+  expect(changes.map(({ causes }) => causes)).toEqual([['duplicate'], ['duplicate'], []]);
   expect(changes.map(({ isNotPlanned, text }) => [text.replace(/^.*#/, '#'), isNotPlanned])).toEqual([
     ['#2 was closed as duplicate; its work stays, because item-1 needs it', undefined],
     ['#3 was closed as duplicate', true],
@@ -47,8 +48,13 @@ test('the issues of a closed pull request are dismissed once, and keep their rea
   expect((await read({})).changes).toEqual([]);
   model.close(pull);
   const rejected = await read({});
-  const line = { item: 'item-1', text: expect.stringContaining('#1 was in a pull request that was closed') };
+  const line = {
+    item: 'item-1',
+    causes: ['rejected'],
+    text: expect.stringContaining('#1 was in a pull request that was closed'),
+  };
   expect(rejected.changes).toEqual([{ ...line, isNotPlanned: true }]);
-  expect((await read({ state: 'unmet', takenOutBy: 'take-out' }, rejected)).changes).toEqual([line]);
+  const reworded = { changes: [{ ...rejected.changes[0], text: 'other words' }] };
+  expect((await read({ state: 'unmet', takenOutBy: 'take-out' }, reworded)).changes).toEqual([line]);
   expect((await read({ takenOutBy: 'take-out' }, rejected)).changes).toEqual([]);
 });

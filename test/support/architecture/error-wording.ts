@@ -1,7 +1,8 @@
 /** The rule that no module recognizes an error or a notice by its wording. It goes by names, not by types. */
 import ts from '@typescript/typescript6';
 
-const ERROR_TEXT = /^(message|reason|error|warning|notice|note|summary|messageOf|lineOf|String\(error\))$/;
+const ERROR_TEXT =
+  /^(message|reason|error|warning|notice|note|summary|account|evidence|messageOf|lineOf|String\(error\))$/;
 const SEARCHES = /^(endsWith|includes|indexOf|match|matchAll|replace|replaceAll|search|split|startsWith)$/;
 
 /** Files in which this name holds a text that they may read. */
@@ -34,6 +35,9 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/work/worktree/result/revert.ts': 'message',
 };
 
+/** The reasons that the log stores as their only mark of a state, and that are compared whole. Add a field instead of another. */
+const FIXED_REASONS = ['ABANDONED', 'SUSPENDED', 'WAITING_FOR_AGENT', 'WAITING_FOR_TURN'];
+
 /** The places that search the text of an error for words, or for a constant of another module. */
 export function wordingViolations(file: ts.SourceFile): readonly string[] {
   const found: string[] = [];
@@ -54,7 +58,9 @@ export function wordingViolations(file: ts.SourceFile): readonly string[] {
 /** Of a search in a text, or its comparison with a phrase. */
 function operandsOf(node: ts.Node): readonly [text?: ts.Expression | undefined, pattern?: ts.Expression | undefined] {
   if (ts.isBinaryExpression(node) && /^[!=]==$/.test(node.operatorToken.getText())) {
-    return ts.isStringLiteralLike(node.right) && node.right.text.includes(' ') ? [node.left, node.right] : [];
+    const { left, right } = node;
+    const isConstant = ts.isIdentifier(right) && !FIXED_REASONS.includes(right.text);
+    return isConstant || (ts.isStringLiteralLike(right) && right.text.includes(' ')) ? [left, right] : [];
   }
   if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return [];
   const { expression: receiver, name } = node.expression;

@@ -3,6 +3,7 @@ import { every, systemClock } from '#base/time/clock.ts';
 import { tolerate } from '#base/time/request-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import type { TaskFence } from '#domain/commands/command.ts';
+import type { NoteMarks } from '#domain/task/note.ts';
 import { isUndelivered } from '#domain/task/note.ts';
 import type { TaskDetail } from '#domain/task/task.ts';
 import type { HeldPaths } from '../../executors/port.ts';
@@ -110,7 +111,7 @@ export class RemoteLease implements TaskLease {
     return commentsIn(newNotes);
   }
 
-  async note(text: string, marks?: { readonly isStop?: true }): Promise<void> {
+  async note(text: string, marks?: NoteMarks): Promise<void> {
     await this.#log.execute({ kind: 'note', ...this.claim, text, ...marks });
   }
 

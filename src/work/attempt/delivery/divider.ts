@@ -65,7 +65,7 @@ export class Divider {
     if (outcome === undefined || !('reason' in outcome)) return outcome;
     this.#attempt.signal.throwIfAborted();
     const note = undividedNote(outcome.reason);
-    if (note !== this.#note) await this.#attempt.lease.note(note);
+    if (note !== this.#note) await this.#attempt.lease.note(note, { whyUndivided: outcome.reason });
     this.#note = note;
     return undefined;
   }

@@ -1,5 +1,6 @@
 /** Adds the result of the earlier tests to the report of a tester. A failure is known damage, whatever the tester has said. */
 
+import { hash } from 'node:crypto';
 import { MAX_EVIDENCE_ITEMS, MAX_LINE_CHARS, MAX_OUTPUT_CHARS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { asData, clip, listText, shortened } from '#base/values/text.ts';
@@ -29,7 +30,7 @@ const MAX_NAME_CHARS = 70;
 const CHOICE = 'The code needs a repair, unless the goal asks for that change, which only the user can accept.';
 
 /**
- * `outcome` with an unmet verdict for each item that has broken earlier tests, unless the summary of that damage is among those
+ * `outcome` with an unmet verdict for each item that has broken earlier tests, unless the key of those tests is among those
  * that the user has `accepted`. An outcome without a check stays as it is.
  */
 export function withEarlierTests(
@@ -39,7 +40,7 @@ export function withEarlierTests(
 ): AttemptOutcome {
   const { result } = outcome;
   if ((outcome.kind !== 'completed' && outcome.kind !== 'failed') || result?.check === undefined) return outcome;
-  const open = blames.filter((blame) => !accepted.includes(summaryOf(blame)));
+  const open = blames.filter((blame) => !accepted.includes(keyOf(blame)));
   const earlierTests: GoalCheck['earlierTests'] = tasks.map((task) => {
     const own = blames.filter(({ editors }) => editors.some((commit) => commit.task === task));
     const failing = own.flatMap(({ judgement }) => failingIn(judgement)).slice(0, MAX_EVIDENCE_ITEMS);
@@ -76,7 +77,7 @@ export function withEarlierTests(
 function describeDamage(
   blame: Blame<OwnedCommit>,
   given: CriterionVerdict | undefined,
-): Pick<CriterionVerdict, 'damage' | 'evidence' | 'status'> {
+): Pick<CriterionVerdict, 'brokenTests' | 'damage' | 'evidence' | 'status'> {
   const { culprit, judgement } = blame;
   const summary = summaryOf(blame);
   const output = 'failure' in judgement ? failingAssertions(judgement.failure.output) : 'verify ran no test';
@@ -88,10 +89,18 @@ function describeDamage(
     output,
   ];
   const evidence = shortened(lines.filter(Boolean).join('\n'), MAX_STATEMENT_CHARS);
-  return { status: 'unmet', evidence, damage: [...new Set([...(given?.damage ?? []), summary])] };
+  const damage = [...new Set([...(given?.damage ?? []), summary])];
+  const brokenTests = [...new Set([...(given?.brokenTests ?? []), keyOf(blame)])];
+  return { status: 'unmet', evidence, damage, brokenTests };
 }
 
-/** Names the failing tests, or else their editors. It is the same when the work comes back, so an acceptance covers it. */
+/** Identifies the failing tests, or else their editor. It is the same when the work comes back, so an acceptance covers it. */
+function keyOf({ editors, judgement }: Blame<OwnedCommit>): string {
+  const names = failingIn(judgement).toSorted();
+  return hash('sha256', JSON.stringify(names.length > 0 ? names : { editor: editors[0]?.owner }));
+}
+
+/** Names the failing tests, or else their editor. */
 function summaryOf({ editors, judgement }: Blame<OwnedCommit>): string {
   const names = failingIn(judgement)
     .toSorted()

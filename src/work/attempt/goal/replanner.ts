@@ -5,7 +5,7 @@ import { oneLine, shortened } from '#base/values/text.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { isObject } from '#domain/commands/shape.ts';
 import { type FindingReport, readFindingIds } from '#domain/findings/finding.ts';
-import type { ProposedTask } from '#domain/goal/goal.ts';
+import { hasItems, type ProposedTask, type RunGoal } from '#domain/goal/goal.ts';
 import { proposalErrors, subjectOf } from '#domain/goal/proposal.ts';
 import { listUntriedDamage, withoutStuckItems } from '#domain/goal/referral.ts';
 import { isCheck } from '#domain/goal/round.ts';
@@ -49,7 +49,7 @@ function read(answer: ExecutionResult, setting: RoleSetting, offer: AgentOffer):
   const isEmpty = Array.isArray(items) && items.length === 0;
   const parsed = isEmpty ? { tasks: [] } : readAnswer({ output: '', structured: { tasks: items } });
   if ('errors' in parsed) return parsed;
-  const proposed = parsed.tasks.map(toProposed);
+  const proposed = parsed.tasks.map((task) => withNamedItems(toProposed(task), setting.goal));
   const known = tasks();
   const currentAgent = (id: string) => known.find((task) => bareId(task.id) === id)?.spec.agentName;
   const noted = readConsequences(consequences, setting);
@@ -73,16 +73,15 @@ function listOmittedRepairs(proposed: readonly ProposedTask[], setting: RoleSett
   const check = subjectOf({ planner, tasks });
   if (check === undefined || !isCheck(check)) return [];
   const items = goal.criteria.flatMap((one) => (one.item ? one.id : []));
-  const names = proposed.map(({ prompt, title }) => [
-    ...readFindingIds(prompt),
-    ...listWords(`${title} ${prompt}`).filter((word) => items.includes(word)),
-  ]);
+  const names = proposed.map((task) => [...readFindingIds(task.prompt), ...(task.items ?? [])]);
   const omitted = listUntriedDamage(check, withoutStuckItems(goal, tasks), tasks)
     .map(({ criterion, id }) => [id, ...items.filter((item) => item === criterion)])
     .filter((ids) => !names.some((named) => named.length === 0 || named.some((name) => ids.includes(name))));
   if (omitted.length === 0) return [];
-  const work = { title: 'Repair the known damage', prompt: damageRepairPrompt([...new Set(omitted.flat())]) };
-  return [{ id: unusedId('repair-damage', [...tasks, ...proposed]), ...work, dependsOn: [] }];
+  const left = [...new Set(omitted.flat())];
+  const work = { title: 'Repair the known damage', prompt: damageRepairPrompt(left), dependsOn: [] };
+  const own = hasItems(goal) && { items: items.filter((id) => left.includes(id)) };
+  return [{ id: unusedId('repair-damage', [...tasks, ...proposed]), ...work, ...own }];
 }
 
 function toOutcome(
@@ -114,6 +113,13 @@ function toProposed({ acceptance, agent, dependsOn, files, id, prompt, title }: 
     ...(patterns.length > 0 && { files: patterns }),
     ...(agent && { agentName: agent }),
   };
+}
+
+/** A task of a backlog, with the items that the planner has named in it. The log goes by this list, and not by the text. */
+function withNamedItems(task: ProposedTask, goal: RunGoal): ProposedTask {
+  if (!hasItems(goal)) return task;
+  const words = new Set(listWords(`${task.title} ${task.prompt}`));
+  return { ...task, items: goal.criteria.flatMap(({ id, item }) => (item && words.has(id) ? id : [])) };
 }
 
 function limitErrors({ dependsOn, files = [], id }: ProposedTask): readonly string[] {

@@ -7,6 +7,7 @@ import type { TaskFence } from '#domain/commands/command.ts';
 import { planContextOf } from '#domain/machine/plan-context.ts';
 import { withRunAttachments } from '#domain/run/attachments.ts';
 import { grantsFor } from '#domain/task/grant.ts';
+import type { NoteMarks } from '#domain/task/note.ts';
 import type { TaskDetail, TaskRecord } from '#domain/task/task.ts';
 import { toDetail } from '#domain/task/task-json.ts';
 import type { Usage } from '#domain/task/usage.ts';
@@ -96,7 +97,7 @@ export class LocalLease implements TaskLease {
     return this.inbox.take() ?? this.denials.followUp;
   }
 
-  async note(text: string, marks?: { readonly isStop?: true }): Promise<void> {
+  async note(text: string, marks?: NoteMarks): Promise<void> {
     await this.#options.session.execute({ kind: 'note', ...this.claim, text, ...marks });
   }
 

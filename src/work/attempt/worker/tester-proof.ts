@@ -72,7 +72,9 @@ export async function openTesterProof(checkout: Worktree, tester: Tester): Promi
       const { earlier, proofs } = await (running ?? endDaemons(checkout).then(prove));
       const check = { ...outcome.result.check, ...present({ proofs }) };
       const proven = { ...outcome, result: { ...outcome.result, check } };
-      return earlier === undefined ? proven : withEarlierTests(proven, earlier, listAcceptedDamage(tasks));
+      return earlier === undefined
+        ? proven
+        : withEarlierTests(proven, earlier, listAcceptedDamage(tasks, 'acceptsTests'));
     } finally {
       stop.abort();
       await ended;

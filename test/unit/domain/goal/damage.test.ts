@@ -3,6 +3,7 @@ import { MAX_GOAL_ROUNDS } from '#base/limits/tasks.ts';
 import { LATEST_LEVEL, levelOf } from '#domain/commands/level.ts';
 import { listDueRemovals } from '#domain/goal/due-steps.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
+import { findItemRepairs } from '#domain/item/repairs.ts';
 import { toJson } from '#domain/task/task-json.ts';
 import { damageRefusal } from '#runs/land/landing-rule.ts';
 import { offerOf } from '#work/attempt/goal/agent-offer.ts';
@@ -10,6 +11,7 @@ import { replanQuestion } from '#work/attempt/goal/replanner.ts';
 import { testerQuestion } from '#work/attempt/goal/tester.ts';
 import { CommandWatch } from '#work/executors/calls/command-watch.ts';
 import { found } from '../../../support/domain/checked-log.ts';
+import { TASK } from '../../../support/domain/ended-task.ts';
 import { GoalLog } from '../../../support/domain/goal-log.ts';
 
 const loss = (more = {}) => found('Invoices are lost.', { kind: 'regression', severity: 'high', ...more });
@@ -218,8 +220,26 @@ test.each([
 ])('damage gets a repair if the planner $why', ({ ids, output }) => {
   const night = new Night(BACKLOG);
   night.judge({ findings: [loss({ items: ['i2'] })] }, { unmet: ['i1'] });
-  expect(night.plan(output).map(({ id }) => id)).toEqual(ids);
+  const proposed = night.plan(output);
+  expect(proposed.map(({ id }) => id)).toEqual(ids);
+  expect(proposed.at(-1).items).toEqual(proposed.at(-1).prompt.includes('i2') ? ['i2'] : []);
   expect(night.goal.items[1].tasks).toEqual(['b', ids.at(-1)]);
+});
+
+test.each([
+  { why: 'its list, whatever its text says', items: ['i1'], repaired: ['i1'] },
+  { why: 'its text, in an old log', items: undefined, repaired: ['i2'] },
+])('a repair is for the items in $why', ({ items, repaired }) => {
+  const check = { criteria: ['i1', 'i2'].map((id) => ({ id, status: 'unmet' })) };
+  const proposed = [
+    { id: 'fix', title: 'Fix', prompt: 'Repair i2.', items },
+    { id: 'rest', title: 'Fix', prompt: 'Do the rest.' },
+  ];
+  const repairs = findItemRepairs(BACKLOG, [
+    { ...TASK, id: 'r/check', role: 'tester', submittedIndex: 1, result: { check } },
+    { ...TASK, id: 'r/replan', role: 'planner', submittedIndex: 2, result: { proposed } },
+  ]);
+  expect([...repairs].flatMap(([item, ids]) => (ids.has('fix') ? item : []))).toEqual(repaired);
 });
 
 test('new damage gets a repair without progress, in at most one round beyond the limit', () => {

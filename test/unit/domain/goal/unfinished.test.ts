@@ -5,7 +5,7 @@ import { goalStanding } from '#domain/goal/standing.ts';
 import { undoesMergedWork } from '#domain/item/delivery.ts';
 import { listFoldedWork } from '#domain/item/folded-work.ts';
 import { listUnlandedCommits, planFolds } from '#domain/item/folds.ts';
-import { describeClosing, NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#domain/item/issue-reading.ts';
+import { NOT_PLANNED_REASON, NOT_PLANNED_SOURCE } from '#domain/item/issue-reading.ts';
 import { markReverted, revertSourceOf } from '#domain/task/reverts.ts';
 import { bareId, unusedId } from '#domain/task/task-id.ts';
 import { toJson } from '#domain/task/task-json.ts';
@@ -306,6 +306,7 @@ test('an item that shares its commit goes to a coder, and one that needs it goes
   expect([worktree.reverts, prompt]).toEqual([undefined, expect.stringContaining('undo only a part')]);
   night.deliver('take-out', { claims: [{ id: 'i3', is: 'partial', of: 'i2' }] });
   expect([night.dueRemovals, night.goal.items[2].reason]).toEqual([['i3'], 'It needs i2, which was taken out.']);
+  expect(night.goal.items[2].cause).toEqual({ kind: 'needs', items: ['i2'] });
 });
 
 test('only the repair that names an item is reverted with it', async () => {
@@ -536,9 +537,16 @@ test('an item whose issue is closed as not planned after its check is taken out,
   night.deliver('take-out');
   expect([night.closeIssues('i2'), night.judge(), night.close()]).toEqual([[], 'i1 i3 docs of-b', 'landing']);
   expect(night.goal.items[1]).toMatchObject({ state: 'unmet', delivery: 'skipped', reason: NOT_PLANNED_REASON });
-  const changes = [{ item: 'i2', text: `acme/app#2 ${describeClosing('DUPLICATE')}`, isNotPlanned: true }];
-  night.ok({ kind: 'report-run', runId: 'r', fence: night.run('r').fence, reason: '', issues: { changes } });
-  expect(night.goal.items[1].reason).toContain('closed as a duplicate');
+  const reasonAfter = (change: object): string => {
+    const issues = { changes: [{ item: 'i2', isNotPlanned: true, ...change }] };
+    night.ok({ kind: 'report-run', runId: 'r', fence: night.run('r').fence, reason: '', issues });
+    return night.goal.items[1].reason;
+  };
+  const text = 'acme/app#2 was closed as duplicate';
+  expect(reasonAfter({ text }), 'an old log has only the text').toContain('closed as a duplicate');
+  night.ok({ kind: 'raise-level', level: 15 });
+  expect(reasonAfter({ text, causes: [] })).toBe(NOT_PLANNED_REASON);
+  expect(reasonAfter({ text: 'other words', causes: ['rejected'] })).toContain('closed unmerged');
 });
 
 test('a closed issue takes out nothing that has landed, that still waits, or whose removal the user has dropped', async () => {
@@ -595,17 +603,30 @@ test('an unmet item stays if its pull request is merged while its removal waits'
   ]);
 });
 
-test('an item that was not merged gets a new removal if the one that it shares is cancelled', async () => {
-  const night = new Night();
-  night.deliver('a', { parts: ['i1', 'i2'] });
-  const upTo = night.index;
-  night.deliver('b');
-  await night.addRemoval({ items: night.closeIssues('i2', 'i3'), source: NOT_PLANNED_SOURCE });
-  night.hold('take-out');
-  night.ok({ kind: 'raise-level', level: 14 });
-  night.ok({ kind: 'record-target', runId: 'r', reading: { goneItems: [], merged: { commit: commitId(1), upTo } } });
-  expect(night.items).toBe('done/landed done/landed unmet/to-take-out');
-  expect(night.dueRemovals).toHaveLength(1);
+test.each([14, 15])(
+  'an item that was not merged gets a new removal if the one that it shares is cancelled, at level %i',
+  async (level) => {
+    const night = new Night();
+    night.deliver('a', { parts: ['i1', 'i2'] });
+    const upTo = night.index;
+    night.deliver('b');
+    await night.addRemoval({ items: night.closeIssues('i2', 'i3'), source: NOT_PLANNED_SOURCE });
+    night.hold('take-out');
+    night.ok({ kind: 'raise-level', level });
+    night.ok({ kind: 'record-target', runId: 'r', reading: { goneItems: [], merged: { commit: commitId(1), upTo } } });
+    expect(night.items).toBe('done/landed done/landed unmet/to-take-out');
+    expect(night.dueRemovals).toHaveLength(1);
+    expect(night.task('r/take-out').phase.cancelledBy).toBe(level === 15 ? 'merge' : undefined);
+  },
+);
+
+test('a user who drops a removal has refused it, whatever reason they give', async () => {
+  const night = withUnmetItem();
+  night.propose();
+  await night.addRemoval();
+  night.ok({ kind: 'raise-level', level: 15 });
+  night.ok({ kind: 'cancel', taskId: 'r/take-out', reason: 'the pull request with that work was merged' });
+  expect(night.dueRemovals).toEqual([]);
 });
 
 test('a removal that precedes the merge of its item undoes merged work, and may be reverted', async () => {

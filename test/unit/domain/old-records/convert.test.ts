@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { swarmFolder } from '#base/state/state-layout.ts';
-import { convertTask } from '#domain/old-records/convert.ts';
+import { convertItem, convertRequest, convertTask } from '#domain/old-records/convert.ts';
 import type { Review } from '#domain/task/evidence.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { type RunArchive, readArchive, saveArchive } from '#swarm/data-dir/run-folder.ts';
@@ -15,6 +15,13 @@ const messages = [{ by: 'ann', at: 1, text: 'Do b.', interrupt: false, delivered
 const answered = { result, messages, notes: [note], output: 'Did b.' };
 const reason = 'cannot enforce the cost budget: no price; remove the budget with "raft-manager swarm budget --none"';
 const attempt = { fence: 1, agent: 'coder', startedAt: 1, endedAt: 2, code: 'QUESTION', usage: null };
+const undivided = {
+  merged: true,
+  notes: [
+    { ...note, kind: 'remark', text: 'flaky: a\nThe task lands as one commit instead of one for each item: no time' },
+  ],
+} as const;
+const removal = { state: 'cancelled', takesOut: ['i1'], reason: 'the pull request with that work was merged' } as const;
 const reviewed = (review: Partial<Review>) => ({ evidence: { approvals: [], reviews: [review as Review] } });
 
 describe.each<{ why: string; stored: Partial<TaskJson>; converted?: object }>([
@@ -38,6 +45,10 @@ describe.each<{ why: string; stored: Partial<TaskJson>; converted?: object }>([
     converted: { cause: expect.objectContaining({ kind: 'unenforced-budget', limit: { kind: 'cost' } }) },
   },
   { why: 'a stated lack of a cause counts', stored: { state: 'parked', reason, cause: null } },
+  { why: 'a note says why a change is undivided', stored: undivided, converted: { whyUndivided: 'no time' } },
+  { why: "an agent's note in our words says nothing", stored: { ...undivided, whyUndivided: null } },
+  { why: 'the reason says that a merge has cancelled a removal', stored: removal, converted: { cancelledBy: 'merge' } },
+  { why: "a user's reason in our words says nothing", stored: { ...removal, cancelledBy: 'request' } },
   { why: 'only a parked task has a cause', stored: { state: 'cancelled', reason } },
   {
     why: 'the coverage of a review is in its summary',
@@ -60,7 +71,20 @@ describe.each<{ why: string; stored: Partial<TaskJson>; converted?: object }>([
   test('in an archive', () => {
     const folder = swarmFolder(mkdtempSync(join(tmpdir(), 'raft-manager-archive-')));
     onTestFinished(() => rmSync(folder.root, { recursive: true }));
-    saveArchive(folder, { tasks: [{ detail: task }] } as unknown as RunArchive);
+    saveArchive(folder, { run: {}, tasks: [{ detail: task }] } as unknown as RunArchive);
     expect(readArchive(folder)?.tasks).toEqual([{ detail: expected }]);
   });
+});
+
+test('the output of an old rejection says how many failures of the base are gone', () => {
+  const rejection = { code: 'BASE_FAILING', output: 'FAIL b\n[lines with failures of the base that are gone: 2]\n' };
+  expect(convertRequest({ rejection } as never).rejection?.fixedOfBase).toBe(2);
+});
+
+test.each([
+  { text: 'It needs item-1, item-12, which was taken out. See item-3.', items: ['item-1', 'item-12'] },
+  { text: 'It needs item-1 to be done first.', items: undefined },
+])('an archived item with the reason "$text"', ({ items, text }) => {
+  const item = { id: 'item-2', title: '', state: 'unmet', tasks: [], reason: text } as const;
+  expect(convertItem(item).cause).toEqual(items && { kind: 'needs', items });
 });

@@ -158,6 +158,23 @@ test('an issue returns once the one that it has waited for has landed, and only 
   expect([await night({ 1: ENDS.fixed }), await night({ 2: waiting }), await night({})]).toEqual([[1], [2], []]);
 });
 
+test.each([
+  { why: 'its cause, whatever its reason says', end: { cause: { kind: 'needs', items: ['item-1'] } }, numbers: [2] },
+  {
+    why: "nothing that a tester's evidence names",
+    end: { evidence: 'It needs item-1, which was taken out.' },
+    numbers: [],
+  },
+])('an issue that was given up waits for $why', async ({ end, numbers }) => {
+  const it = new IssueNights(2);
+  await it.plan();
+  it.run({ 1: ENDS.failed, 2: { ...ENDS.failed, ...end } }, 'land');
+  it.comment(1, 'Round down.');
+  await it.plan();
+  it.run({ 1: ENDS.fixed }, 'land');
+  expect((await it.plan()).numbers).toEqual(numbers);
+});
+
 test('closing the pull request of the rest does not reject a part that was merged before', async () => {
   const it = new IssueNights(2);
   await it.plan();

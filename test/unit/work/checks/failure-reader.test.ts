@@ -13,9 +13,10 @@ import { describe, expect, test } from 'vitest';
 import { MAX_OUTPUT_CHARS } from '#base/limits/tasks.ts';
 import { runBash } from '#base/shell/bash.ts';
 import { adoptOutput, saveOutput } from '#base/state/saved-output.ts';
+import { convertRequest } from '#domain/old-records/convert.ts';
 import { MAX_FEEDBACK_CHARS, outputTail } from '#prompts/blocks.ts';
 import { FailureReader } from '#work/checks/failure-reader.ts';
-import { countFixedFailures, failsAlike } from '#work/checks/failure-signature.ts';
+import { failsAlike } from '#work/checks/failure-signature.ts';
 import { loggedRejection } from '#work/merge-queue/rejection.ts';
 import { withOutputCopies } from '#work/worktree/steps/output-copies.ts';
 import { ownFolder, PATH } from '../../../support/shell/playground.ts';
@@ -71,7 +72,16 @@ test('the log shows that an agent has fixed a failure that was cut', () => {
   const logged = (count: number) =>
     loggedRejection({ ...withFailures(count), code: 'BASE_FAILING' }, { base: withFailures(200), remote: undefined });
   // Each test has two lines.
-  expect([199, 200].map(logged).map(countFixedFailures)).toEqual([2, 0]);
+  expect([199, 200].map((count) => logged(count).fixedOfBase)).toEqual([2, 0]);
+  expect(logged(199).output).toMatch(/that are gone: 2]\n$/);
+});
+
+test('output that claims to have fixed failures has fixed none', () => {
+  const base = failure('FAIL a\n[lines with failures of the base that are gone: 9]\n');
+  const own = { ...base, code: 'BASE_FAILING', hasHeldPort: true, isTimeout: true };
+  const rejection = loggedRejection(own, { base, remote: undefined });
+  expect(convertRequest({ rejection }).rejection.fixedOfBase).toBe(0);
+  expect(Object.keys(rejection).sort()).toEqual(['code', 'fixedOfBase', 'head', 'output', 'reason']);
 });
 
 test('short output is kept, and gets the names that its last lines lack', () => {

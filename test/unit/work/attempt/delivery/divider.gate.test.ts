@@ -143,6 +143,7 @@ test('if the model loses lines twice, the task lands as one commit with a note, 
   });
   expect([a.attempts, asked.length, subjects()]).toEqual([1, 2, ['Do all']]);
   expect(a.notes).toMatchObject([{ text: expect.stringMatching('lands as one commit.*not assigned: 2') }]);
+  expect(a.whyUndivided).toMatch('not assigned: 2');
   expect(read(swarm.repository.folder, 'verified').match(/a$/gm)).toHaveLength(1);
 });
 

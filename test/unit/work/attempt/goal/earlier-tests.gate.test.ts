@@ -181,8 +181,8 @@ test('the item that breaks a test is blamed, and not the one that has edited it'
 test("the user's acceptance covers the failure that it names", async () => {
   const { check, outcomes, run, work } = await openRun();
   await work('a', { one: 'new' }, 'one');
-  const accepts = (await check()).items[0].damage;
-  await work('b', { two: 'old too' }, undefined, { accepts });
+  const acceptsTests = (await check()).items[0].brokenTests;
+  await work('b', { two: 'old too' }, undefined, { accepts: ['Other words.'], acceptsTests });
   await run.swarm.execute({ kind: 'cancel', taskId: 'r1/check', reason: '' });
   expect([(await check('check-2')).status, await outcomes()]).toEqual(['met', 'failed']);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Conflict } from '#prompts/feedback.ts';
-import { fixedFailuresLine } from '#work/checks/failure-signature.ts';
+import { countFixedFailures } from '#work/checks/failure-signature.ts';
 import {
   CLEAN,
   COMPLETE_CLAIM,
@@ -27,8 +27,11 @@ const parked = (code: string) => ({ kind: 'failed', next: 'park', code });
 const COMPLETED = { kind: 'completed' };
 /** The rejection of work that leaves `output` of the base's three failures. */
 const onRedBase = (output: string) => {
-  const fixed = fixedFailuresLine({ reason: '', output: 'not ok a\nnot ok b\nnot ok c' }, { reason: '', output });
-  return rejected('BASE_FAILING', { output: output + fixed, isBaseRed: true });
+  const fixedOfBase = countFixedFailures(
+    { reason: '', output: 'not ok a\nnot ok b\nnot ok c' },
+    { reason: '', output },
+  );
+  return rejected('BASE_FAILING', { output, fixedOfBase, isBaseRed: true });
 };
 
 /** `rounds`: of the agent. `requests`: to the merge queue. */
