@@ -3,14 +3,9 @@
 import { collectFindings } from '#domain/findings/collect.ts';
 import { type Finding, listFindingItems } from '#domain/findings/finding.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
-import { type ItemJson, isLeftOut } from '#domain/item/item.ts';
+import { hasState, type ItemState, itemState } from '#domain/item/item-state.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import type { ReportedTask } from './report-row.ts';
-
-/** Whether the run has removed the work on an item, and nothing has replaced it. */
-export function isTakenOut(item: ItemJson): boolean {
-  return item.takenOutBy !== undefined && isLeftOut(item);
-}
 
 /** `tasks` without those that take items out, and those that have merged nothing but work on such items. */
 export function withoutRemovedWork<Task extends ReportedTask>(
@@ -21,7 +16,7 @@ export function withoutRemovedWork<Task extends ReportedTask>(
     const items = goal?.items?.filter(
       ({ commits, run = tasks[0]?.runId }) => run === runId && commits?.some(({ task }) => task === bareId(id)),
     );
-    return takesOut === undefined && !(items?.length && items.every(isTakenOut));
+    return takesOut === undefined && !(items?.length && items.every((item) => hasState(item, 'taken-out')));
   });
 }
 
@@ -43,8 +38,8 @@ export function listResultFindings(goal: GoalJson | undefined, tasks: readonly R
     );
     const named = items.filter(({ id }) => ids.includes(id));
     // What an agent has seen since the removal is in the result, whichever item it names.
-    const isGone = (item: ItemJson) =>
-      isTakenOut(item) && witness.submittedIndex < (find(item.takenOutBy)?.submittedIndex ?? 0);
-    return named.length === 0 || !named.every(isGone);
+    const isGone = ({ is, takenOutBy }: ItemState) =>
+      is === 'taken-out' && witness.submittedIndex < (find(takenOutBy)?.submittedIndex ?? 0);
+    return named.length === 0 || !named.map(itemState).every(isGone);
   });
 }
