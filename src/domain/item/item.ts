@@ -70,7 +70,7 @@ export type ItemCause =
   /** It needs the items with these ids, which were taken out. */
   | { readonly kind: 'needs'; readonly items: readonly string[] };
 
-/** An item of a run, and what has become of it. */
+/** An item of a run, and what has become of it. The fields of its state are written from an `ItemState`. */
 export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<PlannedItem, 'source'> {
   readonly id: string;
   readonly title: string;
@@ -117,16 +117,6 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
 /** Whether an outcome or a state says that the run is to build nothing for its item. */
 export function needsNoWork(state: ItemJson['state'] | ItemOutcome['is']): state is 'duplicate' | 'no-change' | 'open' {
   return state === 'duplicate' || state === 'no-change' || state === 'open';
-}
-
-/** Whether the result goes on without an unmet item. */
-export function isLeftOut({ delivery, state }: Pick<ItemJson, 'delivery' | 'state'>): boolean {
-  return state === 'unmet' && delivery === 'skipped';
-}
-
-/** Whether a follow-up can take an item over: it is open, or it is unmet and the result has none of its work. */
-export function takesFollowUp(item: Pick<ItemJson, 'delivery' | 'state'>): boolean {
-  return item.state === 'open' || isLeftOut(item);
 }
 
 /** The answer with which a user accepts the `damage` of an item. */

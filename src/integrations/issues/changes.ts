@@ -9,6 +9,7 @@ import { present } from '#base/values/present.ts';
 import { listText, shortened } from '#base/values/text.ts';
 import type { IssueCause, IssueChange, IssueReading } from '#domain/item/issue-reading.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { isUnmet, itemState } from '#domain/item/item-state.ts';
 import { type IssueSection, isSection, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
 import { Permissions } from '../import/github-access.ts';
 import { fetchIssues, type Issue } from '../import/github-issues.ts';
@@ -102,7 +103,8 @@ async function compareIssues(
   return named.map((one) => {
     const issue = issues.find(({ number }) => number === Number(one.number));
     const section = sections.find(({ id }) => id === one.item.id);
-    const edits = issue && section && one.item.delivery !== 'landed' ? describeEdits(issue, section, permissions) : [];
+    const edits =
+      issue && section && itemState(one.item).delivery !== 'landed' ? describeEdits(issue, section, permissions) : [];
     const dismissal = findDismissal(duplicates.find(({ number }) => number === issue?.number) ?? issue, host);
     const causes = dismissal?.as === 'duplicate' ? (['duplicate'] as const) : [];
     return { ...one, dismissal, causes, clauses: [...describeState(issue), ...edits] };
@@ -114,13 +116,14 @@ function withRejection(
   issue: ComparedIssue,
   { earlier, rejected }: Pick<QuotedBacklog, 'earlier'> & { readonly rejected: readonly string[] },
 ): ComparedIssue {
-  const { delivery, id, state, takenOutBy } = issue.item;
+  const { id } = issue.item;
+  const { delivery, takenOutBy } = itemState(issue.item);
   const clauses = [...issue.clauses, 'was in a pull request that was closed unmerged'];
   const marked: ComparedIssue = { ...issue, clauses, causes: [...issue.causes, 'rejected'] };
   if (takenOutBy === undefined && delivery !== 'landed' && rejected.includes(issue.number))
     return { ...marked, dismissal: { as: 'not-planned' } };
   const wasRejected = earlier?.changes.some(({ causes, item }) => item === id && causes?.includes('rejected'));
-  return wasRejected && takenOutBy !== undefined && state === 'unmet' ? marked : issue;
+  return wasRejected && takenOutBy !== undefined && isUnmet(issue.item) ? marked : issue;
 }
 
 /** `host` is the start of the source of an issue on the same server. */
@@ -134,7 +137,9 @@ function findDismissal(issue: Issue | undefined, host: string): Dismissal | unde
 function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): readonly IssueChange[] {
   const dismissals = new Map(compared.flatMap(({ dismissal, item }) => (dismissal ? [[item.id, dismissal]] : [])));
   const needed = findNeededDuplicates(dismissals, work);
-  return compared.flatMap(({ causes, clauses, dismissal, item: { commits, delivery, id }, number, path }) => {
+  return compared.flatMap(({ causes, clauses, dismissal, item, number, path }) => {
+    const { commits, id } = item;
+    const { delivery } = itemState(item);
     const line = (rest = ''): IssueChange => ({
       item: id,
       text: shortened(`${path}#${number} ${clauses.join('; it ')}${rest}`, MAX_LINE_CHARS),
