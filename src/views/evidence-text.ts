@@ -199,7 +199,8 @@ function earlierLine(
   if (outcome === 'passed') return { label, text: `passed: ${namesText(files)}` };
   if (outcome === 'waived') return { label, text: `not run (testChanges: allow): ${namesText(files)}`, ...NOTABLE };
   if (outcome === 'deferred') return { label, text: `not run yet: ${namesText(files)}`, ...NOTABLE };
-  if (outcome === 'reviewed') return { label, text: `not run, but left to the reviewer: ${namesText(files)}` };
+  if (outcome === 'reviewed')
+    return { label, text: `not run, but left to the reviewer: ${namesText(files)}`, ...NOTABLE };
   const names = failing.length === 0 ? '' : `: ${namesText(failing)}`;
   // A summary has the hold instead. A goal check leaves none.
   return { label, text: `failed in ${namesText(files)}${names}`, ...(!isHeld && NOTABLE) };

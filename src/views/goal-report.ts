@@ -59,7 +59,7 @@ function backlogHeadline(goal: GoalJson & Required<Pick<GoalJson, 'items'>>, fau
   const { acceptedBy, isInRepair, items } = goal;
   const unmet = plainCriteria(goal).filter((one) => one.status === 'unmet' || one.status === 'blocked');
   return [
-    countItems(items),
+    countItems(goal),
     items.some(isClaimed) && 'claimed by the agents, and not confirmed by a tester',
     isCheckedEarlier(goal) && 'checked on an earlier result',
     unmet.length > 0 && `${unmet.length} other ${unmet.length === 1 ? 'criterion' : 'criteria'} not met`,

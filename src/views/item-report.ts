@@ -3,8 +3,9 @@
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
 import { isGap } from '#domain/findings/finding.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
 import { ACCEPTING_ANSWER, type ItemCommit, type ItemJson } from '#domain/item/item.ts';
-import { hasState, type ItemState, isClaimed, itemState, ownState } from '#domain/item/item-state.ts';
+import { hasState, type ItemState, isClaimed, itemState, ownState, takesFollowUp } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { findingRating } from './finding-text.ts';
@@ -19,23 +20,32 @@ const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pend
 const MAX_DONE_TITLES = 40;
 
 /** The items by outcome, such as `11 of 16 done, 2 needed no work, 3 need you`. */
-export function countItems(items: readonly ItemJson[]): string {
+export function countItems(goal: GoalJson | undefined): string {
+  const items = goal?.items ?? [];
   const count = (...states: readonly ItemState['is'][]) => items.filter((item) => hasState(item, ...states)).length;
+  const asking = items.filter((item) => hasState(item, 'open') && !isDismissed(item, goal)).length;
   const others = [
     [count('no-change', 'duplicate'), 'needed no work'],
     [count('taken-out'), 'taken out'],
     [count('unmet', 'to-take-out', 'left-out'), 'not done'],
     [count('reverted'), 'reverted'],
     [count('pending'), 'unfinished'],
-    [count('open'), count('open') === 1 ? 'needs you' : 'need you'],
+    [count('open') - asking, 'no longer wanted'],
+    [asking, asking === 1 ? 'needs you' : 'need you'],
   ] as const;
   const counts = others.flatMap(([number, words]) => (number === 0 ? [] : `${number} ${words}`));
   return [`${count('done')} of ${items.length} done`, ...counts].join(', ');
 }
 
-/** The open items of a run that no follow-up has taken over. */
+/** Whether an item would wait for the user, had they not closed its issue as not planned. A follow-up takes that back. */
+export function isDismissed(item: ItemJson, goal: GoalJson | undefined): boolean {
+  const isClosed = goal?.issues?.changes.some((one) => one.item === item.id && one.isNotPlanned) === true;
+  return isClosed && takesFollowUp(item) && ownState(item).is !== 'continued';
+}
+
+/** The open items of a run that are still wanted, and that no follow-up has taken over. */
 export function listWaitingItems({ goal }: Pick<RunJson, 'goal'>): readonly ItemJson[] {
-  return (goal?.items ?? []).filter((item) => ownState(item).is === 'open');
+  return (goal?.items ?? []).filter((item) => ownState(item).is === 'open' && !isDismissed(item, goal));
 }
 
 /**

@@ -6,7 +6,7 @@
 import { type Finding, isOpenFinding, listFindingItems } from '#domain/findings/finding.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { listMergedCommits, readUndividedReason } from '#domain/item/division.ts';
-import type { ItemCommit, ItemJson, TestProof } from '#domain/item/item.ts';
+import type { ItemJson, TestProof } from '#domain/item/item.ts';
 import { PROOF_OUTCOMES } from '#domain/item/item.ts';
 import { hasState, itemState, ownState, takesFollowUp } from '#domain/item/item-state.ts';
 import { namesChangedFiles } from '#domain/queue/queue-record.ts';
@@ -19,6 +19,7 @@ import { byImportance, isOlderRisk, isSuspected, isUrgentFinding } from './findi
 import { describeReading } from './fixed-issues.ts';
 import { plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
+import { isDismissed } from './item-report.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import type { ReportedTask } from './report-row.ts';
 import { findItemWait, type ItemWait, listTaskWaits, type ReportedRun } from './waiting-items.ts';
@@ -45,7 +46,6 @@ export interface ReportedItem {
   readonly findings: readonly Finding[];
   /** Whether it gets no further without the user. */
   readonly needsUser: boolean;
-  /** Whether it is not done, and the user has closed its issue as not planned. */
   readonly isDismissed: boolean;
   /** Whether it is done and has landed, while the rest of the run has not. */
   readonly hasLandedEarly: boolean;
@@ -79,7 +79,8 @@ export type Fact = Readonly<{ rank: Rank; items: readonly ItemJson[] }> &
     | { kind: 'hidden-risks'; count: number }
     /** A criterion that is no item, and is unmet or blocked. */
     | { kind: 'unmet-criterion'; criterion: GoalJson['criteria'][number] }
-    | { kind: 'shared-commit'; task: ReportedTask; commit: string; whyUndivided: string | undefined }
+    /** It has no `task` if a later run has made the commit. */
+    | { kind: 'shared-commit'; task: ReportedTask | undefined; commit: string; whyUndivided: string | undefined }
     /** The tests of these done items do not show that they work. */
     | { kind: 'unproven'; outcome: TestProof['outcome'] }
     /** The run has neither a tester nor a second pass. */
@@ -117,13 +118,12 @@ export function deriveReport(
   const isRestDue = run !== undefined && run.result?.into == null;
   const reportItem = (item: ItemJson): ReportedItem => {
     const wait = findItemWait(item, { run, runId: item.run ?? runId, tasks });
-    const isClosed = issues?.changes.some((one) => one.item === item.id && one.isNotPlanned) === true;
     return {
       item,
       wait,
       findings: findings.flatMap((fact) => (fact.items.includes(item) ? fact.finding : [])),
-      needsUser: takesFollowUp(item) || wait !== undefined,
-      isDismissed: takesFollowUp(item) && isClosed,
+      needsUser: (takesFollowUp(item) && !isDismissed(item, goal)) || wait !== undefined,
+      isDismissed: isDismissed(item, goal),
       hasLandedEarly: isRestDue && ownState(item).is === 'done' && itemState(item).delivery === 'landed',
     };
   };
@@ -134,7 +134,8 @@ export function deriveReport(
       ...findings,
       ...factIf(hidden > 0, { ...ORDINARY, kind: 'hidden-risks', count: hidden }),
       ...describeReading(issues, items).map((text): Fact => ({ ...URGENT, kind: 'changed-issue', text })),
-      ...work.flatMap((task) => [...listTaskFacts(task, items), ...listSharedCommits(task, items)]),
+      ...work.flatMap((task) => listTaskFacts(task, items)),
+      ...listSharedCommits(items, work),
       ...tasks.flatMap((task) =>
         factIf(task.abandoned === true && !task.role, { ...ORDINARY, kind: 'abandoned-repair', task }),
       ),
@@ -194,16 +195,20 @@ function listTestChanges({ evidence }: ReportedTask): readonly TaskFact[] {
   return [{ rank: tests.outcome === 'passed' ? 'minor' : 'ordinary', kind: 'changed-tests', tests }, ...weakened];
 }
 
-/** The commits of a task that have work on several items, with the reason if its division has failed. */
-function listSharedCommits(task: ReportedTask, all: readonly ItemJson[]): readonly Fact[] {
-  const isWhole = (task.parts?.filter(({ isRemoved }) => !isRemoved).length ?? 1) === 1;
-  const whyUndivided = isWhole ? readUndividedReason(task.notes) : undefined;
-  if (task.parts === undefined && whyUndivided === undefined) return [];
-  return listMergedCommits(task).flatMap((commit) => {
-    const isHere = (one: ItemCommit): boolean => one.commit === commit && one.task === bareId(task.id);
-    const sharing = all.filter((item) => !hasState(item, 'taken-out') && item.commits?.some(isHere));
-    const items = sharing.filter(({ of }) => !sharing.some(({ id }) => id === of));
-    return factIf(items.length > 1, { rank: 'urgent', items, kind: 'shared-commit', task, commit, whyUndivided });
+/** The commits of the result that have work on several items, so that neither can be reverted alone. */
+function listSharedCommits(all: readonly ItemJson[], work: readonly ReportedTask[]): readonly Fact[] {
+  const kept = all.filter((item) => !hasState(item, 'taken-out', 'reverted'));
+  const uses = kept.flatMap((item) => (item.commits ?? []).map(({ commit }) => ({ commit, item })));
+  return [...Map.groupBy(uses, ({ commit }) => commit)].flatMap(([commit, some]) => {
+    // A duplicate has the commits of its original.
+    const items = some.flatMap(({ item }) => (some.some((other) => other.item.id === item.of) ? [] : item));
+    if (items.length < 2) return [];
+    const task = work.find((one) => listMergedCommits(one).includes(commit));
+    const isWhole = (task?.parts?.filter(({ isRemoved }) => !isRemoved).length ?? 1) === 1;
+    const whyUndivided = isWhole && task ? readUndividedReason(task.notes) : undefined;
+    // It is expected of a task that no one has tried to divide.
+    const rank = task?.parts === undefined && whyUndivided === undefined ? 'ordinary' : 'urgent';
+    return { rank, items, kind: 'shared-commit', task, commit, whyUndivided };
   });
 }
 

@@ -257,6 +257,8 @@ function placeFact(fact: Fact): readonly PlacedRow[] {
     }
     case 'shared-commit': {
       const { commit, items, task, whyUndivided: why } = fact;
+      // The rows of the items have the commit too.
+      if (task === undefined || fact.rank !== 'urgent') return [];
       const ids = items.map(({ id }) => id);
       const names = listText(ids, MAX_NAMED);
       const text = why ? `${names} could not be divided: ${why}` : `${commit.slice(0, 8)} has work on ${names}`;
@@ -264,6 +266,10 @@ function placeFact(fact: Fact): readonly PlacedRow[] {
     }
     case 'unproven':
       return place('unchecked', { text: unprovenText(fact.items, fact.outcome) });
+    case 'untried':
+      return place('unchecked', {
+        text: 'no agent has tried the finished work: it had neither a second pass nor a tester',
+      });
     case 'unchecked-ci':
     case 'changed-files':
       return place('unchecked', { text: fact.text });
@@ -271,12 +277,11 @@ function placeFact(fact: Fact): readonly PlacedRow[] {
       return fact.reason ? place('second-pass', { label: fact.task.id, text: `no second pass: ${fact.reason}` }) : [];
     case 'unsearched':
       return place('second-pass', { label: fact.task.id, text: `not searched: ${fact.text}` });
-    // `countMissingChecks` has the first two, the evidence of the task the next two, and the verdict on the goal the others.
+    // `countMissingChecks` has the first two, the evidence of the task the next two, and the criteria have the last.
     case 'unverified':
     case 'limited-review':
     case 'changed-tests':
     case 'weakened':
-    case 'untried':
     case 'untried-criterion':
       return [];
   }
@@ -284,11 +289,11 @@ function placeFact(fact: Fact): readonly PlacedRow[] {
 
 /** One row for each check that tasks have lacked, with their count. It names them unless they are all. */
 function countMissingChecks({ facts, work }: Report): readonly ReportRow[] {
-  const lacks = facts.flatMap((fact) => ('task' in fact ? { check: nameMissingCheck(fact), id: fact.task.id } : []));
-  return [...Map.groupBy(lacks, ({ check }) => check)].flatMap(([check, some]) => {
-    const ids = some.map(({ id }) => id);
+  return [...Map.groupBy(facts, nameMissingCheck)].flatMap(([check, some]) => {
+    if (check === undefined) return [];
+    const ids = some.flatMap((fact) => ('task' in fact && fact.task ? fact.task.id : []));
     const names = ids.length < work.length ? ` (${listText(ids, MAX_NAMED)})` : '';
-    return check === undefined ? [] : { text: `${counted(ids.length, 'task')} ${check}${names}`, isUrgent: true };
+    return { text: `${counted(ids.length, 'task')} ${check}${names}`, isUrgent: some[0]?.rank === 'urgent' };
   });
 }
 

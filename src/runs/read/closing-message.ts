@@ -6,12 +6,12 @@ import { counted, oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { itemState } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
-import { type ClosingMessage, writeClosingMessage } from '#views/closing/message.ts';
+import { type ClosingMessage, type MessageContext, writeClosingMessage } from '#views/closing/message.ts';
 import { nameItems } from '#views/closing/names.ts';
 import type { Markup } from '#views/markup.ts';
 import { describePendingReverts } from '#views/pending-reverts.ts';
 import type { ReportList } from '#views/report.ts';
-import { deriveReport } from '#views/report-facts.ts';
+import { deriveReport, type ReportContext } from '#views/report-facts.ts';
 import type { ReportedTask } from '#views/report-row.ts';
 import { readMessages } from '#work/worktree/record/task-commits.ts';
 import type { ReadContext } from '../record/context.ts';
@@ -31,21 +31,21 @@ const PLAIN: Markup = {
 export function closingMessageOf(
   logged: RunJson,
   tasks: readonly ReportedTask[],
-  subjects?: ReadonlyMap<string, string>,
+  { notices, subjects }: Pick<MessageContext, 'subjects'> & Pick<ReportContext, 'notices'> = {},
 ): ClosingMessage | undefined {
   const run = withOwnPendingReverts(logged, tasks);
   const { goal } = run;
   if (goal?.items === undefined) return undefined;
   const { usage } = wholeCostOf(run).total;
   const context = { place: describePlace(run), pulls: run.pulls, subjects, usage };
-  const message = writeClosingMessage(deriveReport(goal, tasks, { run }), context, PLAIN);
+  const message = writeClosingMessage(deriveReport(goal, tasks, { notices, run }), context, PLAIN);
   const pending = describePendingReverts(run).map((clause) => `Not reverted yet: ${clause}`);
   return { ...message, firstLines: message.firstLines.toSpliced(1, 0, ...pending) };
 }
 
 /** The message of a backlog that has stopped, as lists. Empty for any other run. */
 export function listClosingSections(run: RunJson, tasks: readonly ReportedTask[]): readonly ReportList[] {
-  const message = run.state === 'running' ? undefined : closingMessageOf(run, tasks);
+  const message = run.state === 'running' ? undefined : closingMessageOf(run, tasks, { notices: run.queue?.notices });
   if (message === undefined) return [];
   return [{ heading: '', items: message.firstLines.map((text) => ({ text })) }, ...message.lists];
 }

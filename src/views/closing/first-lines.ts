@@ -15,7 +15,7 @@ export function listFirstLines(report: Report, place: string, markup: Markup): r
   const { goal } = report;
   const { acceptedBy, isInRepair, items = [] } = goal ?? {};
   const select = (has: (one: ReportedItem) => boolean) => report.items.filter(has).map(({ item }) => item);
-  const waiting = select(({ isDismissed, needsUser }) => needsUser && !isDismissed);
+  const waiting = select(({ needsUser }) => needsUser);
   const dismissed = select(({ isDismissed }) => isDismissed);
   const inState = (...states: readonly ItemState['is'][]) =>
     select(({ item, needsUser }) => hasState(item, ...states) && !needsUser);
@@ -32,7 +32,7 @@ export function listFirstLines(report: Report, place: string, markup: Markup): r
     ...say(inState('unmet', 'to-take-out'), 'is not done', 'are not done'),
     ...say(inState('pending'), 'is unfinished', 'are unfinished'),
     ...say(inState('reverted'), 'was reverted', 'were reverted'),
-    ...listSharing(done).flatMap((some) => say(some, 'share a commit')),
+    ...listSharing(report).flatMap((some) => say(some, 'share a commit')),
     ...done.flatMap((item) => {
       const needed = items.filter(({ id }) => item.needs?.some((one) => one.item === id));
       return needed.length === 0 ? [] : say([item], `needs ${nameItems(needed, markup)}`);
@@ -48,27 +48,19 @@ export function listFirstLines(report: Report, place: string, markup: Markup): r
     isInRepair && 'A repair is in progress.',
     acceptedBy && `${markup.text(acceptedBy)} has accepted the result as it is.`,
   ].filter(Boolean);
-  const verified = done.length === 0 ? [] : listVerifications(report, markup);
+  const groups = done.length === 0 ? [] : summarizeEvidence(report.tasks).verified;
+  const verified = groups.map((group) => `${markup.code(commandText(group.command))} passes${describeCounts(group)}.`);
+  const unverified =
+    report.facts.some(({ kind }) => kind === 'unverified') &&
+    `${groups.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`;
   const first = commits === 0 ? `${count}.` : `${count}, in ${counted(commits, 'commit')}${place}`;
-  return [first, others.join(' '), ...verified, doubts.join(' ')].filter(Boolean);
+  return [first, others.join(' '), ...verified, unverified || '', doubts.join(' ')].filter(Boolean);
 }
 
-/** The groups of items that have a commit in common, so that neither can be reverted alone. */
-function listSharing(items: readonly ItemJson[]): readonly (readonly ItemJson[])[] {
-  const ids = new Set(items.flatMap(({ commits = [] }) => commits.map(({ commit }) => commit)));
-  const groups = [...ids].map((id) => items.filter(({ commits }) => commits?.some(({ commit }) => commit === id)));
-  const distinct = new Map(groups.map((group) => [group.map(({ id }) => id).join(), group]));
-  return [...distinct.values()].filter(({ length }) => length > 1);
-}
-
-function listVerifications({ facts, tasks }: Report, markup: Markup): readonly string[] {
-  const { verified } = summarizeEvidence(tasks);
-  const isMissing = facts.some(({ kind }) => kind === 'unverified');
-  const missing = `${verified.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`;
-  return [
-    ...verified.map((group) => `${markup.code(commandText(group.command))} passes${describeCounts(group)}.`),
-    ...(isMissing ? [missing] : []),
-  ];
+/** The groups of items that share a commit, each once. */
+function listSharing({ facts }: Report): readonly (readonly ItemJson[])[] {
+  const groups = facts.filter(({ kind }) => kind === 'shared-commit').map(({ items }) => items);
+  return [...new Map(groups.map((group) => [group.map(({ id }) => id).join(), group])).values()];
 }
 
 function describeCounts({ after, before }: VerifiedGroup): string {

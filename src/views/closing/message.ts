@@ -4,6 +4,7 @@ import { counted } from '#base/values/text.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { hasState } from '#domain/item/item-state.ts';
 import type { ItemPull } from '#domain/item/pulls.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { costText, isNothing, type Usage } from '#domain/task/usage.ts';
 import { describeOlderRisks } from '../finding-text.ts';
 import type { Markup } from '../markup.ts';
@@ -37,7 +38,7 @@ export interface ClosingMessage {
 }
 
 /** A row in the markup of a surface, and the subject that gives it its place. */
-export type PlacedText = readonly [subject: Topic | 'instructions' | 'issues' | 'not-done', text: string];
+type PlacedText = readonly [subject: Topic | 'instructions' | 'issues' | 'not-done', text: string];
 
 /** The sections about facts in their order, with their subjects. */
 const SECTIONS: Readonly<Record<string, readonly PlacedText[0][]>> = {
@@ -154,9 +155,14 @@ function placeFact(fact: Fact, markup: Markup): readonly PlacedText[] {
       // The table has the other outcomes.
       if (fact.outcome !== 'not-run') return [];
       return [['tests', `The new tests of ${nameItems(fact.items, markup)} did not run with the others.`]];
-    case 'abandoned-repair':
     case 'changed-files':
-    case 'limited-review':
+      return [['tests', markup.text(fact.text)]];
+    case 'limited-review': {
+      const work = nameItems(fact.items, markup) || `task ${markup.text(bareId(fact.task.id))}`;
+      return [['tests', `The reviewer may not have read all of the work on ${work}.`]];
+    }
+    // What such a repair has left wrong has its own row.
+    case 'abandoned-repair':
       return [];
     // The first lines have the first two, and the others are remarks.
     case 'shared-commit':

@@ -17,8 +17,8 @@ export interface IssueRow {
   readonly outcome: string;
   /** What its tests prove, or why it is not done. */
   readonly evidence: string;
-  /** Whether the message has that reason too. */
-  readonly needsUser: boolean;
+  /** Whether the message says that too, because the item needs the user or is no longer wanted. */
+  readonly isExplained: boolean;
 }
 
 const PROOFS: Readonly<Record<TestProof['outcome'], string>> = {
@@ -47,18 +47,18 @@ export function listIssueRows(
   for (const { commit } of items.flatMap(({ commits = [] }) => commits))
     sharers.set(commit, (sharers.get(commit) ?? 0) + 1);
   return sorted.map((entry) => {
-    const { hasLandedEarly, item, needsUser, wait } = entry;
+    const { hasLandedEarly, isDismissed, item, needsUser, wait } = entry;
     const list = hasState(item, 'taken-out') ? [] : (item.commits ?? []);
     const [own] = list.toSorted((one, other) => (sharers.get(one.commit) ?? 0) - (sharers.get(other.commit) ?? 0));
+    const proof = item.tests ? PROOFS[item.tests.outcome] : '';
     const isDone = hasState(item, 'done');
-    const reason = wait?.reason ?? explainOutcome(item) ?? '';
     return {
       item,
       commits: formatCommits(list.map((one) => ({ ...one, commit: findProposedCommit(pulls, one.commit) }))),
       change: (isDone && subjects?.get(own?.commit ?? '')) || item.title,
       outcome: isDone && !isClaimed(item) && !hasLandedEarly ? '' : withItemNames(outcomeText(entry), items),
-      evidence: isDone ? (item.tests ? PROOFS[item.tests.outcome] : '') : withItemNames(reason, items),
-      needsUser,
+      evidence: isDone ? proof : withItemNames(wait?.reason ?? explainOutcome(item) ?? '', items),
+      isExplained: needsUser || isDismissed,
     };
   });
 }

@@ -21,9 +21,9 @@ const COLUMNS: readonly Column<IssueRow>[] = [
 
 const PULL_REQUEST: Column<IssueRow> = { title: 'PULL REQUEST', value: ({ item }) => item.pullRequest ?? '-' };
 
-/** The table, without the items that need the user, which the message has in full. Empty if there are no others. */
+/** The table, without the items that the message itself explains. Empty if there are no others. */
 export function issueTable(message: ClosingMessage, options: TableOptions): readonly string[] {
-  const rows = message.table.filter(({ commits, needsUser }) => commits !== '' || !needsUser);
+  const rows = message.table.filter(({ commits, isExplained }) => commits !== '' || !isExplained);
   const columns = rows.some(({ item }) => item.pullRequest) ? COLUMNS.with(1, PULL_REQUEST) : COLUMNS;
   return rows.length === 0 ? [] : [...table(rows, columns, options), ''];
 }

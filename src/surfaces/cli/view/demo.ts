@@ -93,7 +93,6 @@ export class DemoView {
     const { paint } = this.#options;
     const { landing, tasks } = report;
     const merged = tasks.filter((task) => task.merged);
-    const items = report.run.goal?.items ?? [];
     const outcome = hasSucceeded
       ? [this.#line('landed', `all ${merged.length} tasks are on main, where ${tests.passed} tests pass`)]
       : [
@@ -105,7 +104,7 @@ export class DemoView {
       ...this.#hookLines(tasks),
       ...outcome,
       '',
-      paint('bold', `Report: ${countItems(items)}`),
+      paint('bold', `Report: ${countItems(report.run.goal)}`),
       ...listItemRows(deriveReport(report.run.goal, report.tasks)).map((row) => `  ${plain(formatRow(row))}`),
       '',
       paint('bold', '$ git log --oneline main'),

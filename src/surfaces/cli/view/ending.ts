@@ -14,7 +14,7 @@ import { endingLines as agentLines, namesText } from '#views/evidence-text.ts';
 import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
-import { listWaitingItems } from '#views/item-report.ts';
+import { isDismissed, listWaitingItems } from '#views/item-report.ts';
 import type { ReportedTask } from '#views/report-row.ts';
 import { labelledLines } from './evidence.ts';
 import { checkHints } from './goal.ts';
@@ -223,7 +223,8 @@ function deliveryStep(run: RunJson, command: string): Step | undefined {
 
 /** Names the items of a run that wait for an answer or another try. Empty if none does. */
 export function itemsNeed(run: RunJson, command: string): readonly Need[] {
-  const leftOut = run.goal?.items?.filter((item) => ['left-out', 'taken-out'].includes(ownState(item).is)) ?? [];
+  const wanted = run.goal?.items?.filter((item) => !isDismissed(item, run.goal)) ?? [];
+  const leftOut = wanted.filter((item) => ['left-out', 'taken-out'].includes(ownState(item).is));
   const texts = Object.entries({ 'open item': listWaitingItems(run), 'unmet item': leftOut }).flatMap(
     ([noun, items]) =>
       items.length === 0

@@ -78,7 +78,7 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
   const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
   const derived = deriveReport(run.goal, tasks, { run });
   const long = writeLongReport(derived);
-  const message = rows === undefined ? undefined : closingMessageOf(run, tasks, options.subjects);
+  const message = rows === undefined ? undefined : closingMessageOf(run, tasks, options);
   const waits = [...derived.items.map(({ wait }) => wait), ...(message === undefined ? [] : derived.taskWaits)];
   const shown = waits.flatMap((wait) => wait?.task ?? []);
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));

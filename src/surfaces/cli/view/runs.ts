@@ -120,7 +120,7 @@ function resultAndGoal(run: RunJson): string | undefined {
   const verdict =
     goal.items === undefined || !(standing.mayLand || goal.isUndone)
       ? `goal ${standing.is}`
-      : `${countItems(goal.items)}${goal.items.some(isClaimed) ? ' (claimed)' : ''}`;
+      : `${countItems(goal)}${goal.items.some(isClaimed) ? ' (claimed)' : ''}`;
   return `${verdict}${result === undefined ? '' : `, ${result}`}`;
 }
 
