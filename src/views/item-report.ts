@@ -2,7 +2,7 @@
 
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
-import { isGap } from '#domain/findings/finding.ts';
+import { type Finding, isGap } from '#domain/findings/finding.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { ACCEPTING_ANSWER, type ItemCommit, type ItemJson } from '#domain/item/item.ts';
 import { hasState, type ItemState, isClaimed, itemState, ownState, takesFollowUp } from '#domain/item/item-state.ts';
@@ -10,8 +10,21 @@ import type { RunJson } from '#domain/run/run.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { findingRating } from './finding-text.ts';
 import { proofText } from './proof-text.ts';
-import type { Report, ReportedItem } from './report-facts.ts';
 import type { ReportRow } from './report-row.ts';
+import type { ItemWait } from './waiting-items.ts';
+
+/** An item, with what a report has found out about it. */
+export interface ReportedItem {
+  readonly item: ItemJson;
+  readonly wait: ItemWait | undefined;
+  /** The open findings that are about it. */
+  readonly findings: readonly Finding[];
+  /** Whether it gets no further without the user. */
+  readonly needsUser: boolean;
+  readonly isDismissed: boolean;
+  /** Whether it is done and has landed, while the rest of the run has not. */
+  readonly hasLandedEarly: boolean;
+}
 
 /** The states in the order of a report: what needs attention comes first. */
 const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pending', 'no-change', 'duplicate', 'done'];
@@ -52,7 +65,10 @@ export function listWaitingItems({ goal }: Pick<RunJson, 'goal'>): readonly Item
  * One row for each item, with its open findings. Items that wait for the same thing follow each other, and the last has the
  * reason and the command.
  */
-export function listItemRows({ items, runId }: Report): readonly ReportRow[] {
+export function listItemRows({
+  items,
+  runId,
+}: Readonly<{ items: readonly ReportedItem[]; runId: string }>): readonly ReportRow[] {
   const commands = items.map(({ wait }) => wait?.command);
   const rank = ({ wait }: ReportedItem): number => (wait ? commands.indexOf(wait.command) : -1);
   const sorted = items.toSorted(

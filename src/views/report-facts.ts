@@ -5,7 +5,7 @@
 
 import { type Finding, isOpenFinding, listFindingItems } from '#domain/findings/finding.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
-import { listMergedCommits, readUndividedReason } from '#domain/item/division.ts';
+import { listMergedCommits } from '#domain/item/division.ts';
 import type { ItemJson, TestProof } from '#domain/item/item.ts';
 import { PROOF_OUTCOMES } from '#domain/item/item.ts';
 import { hasState, itemState, ownState, takesFollowUp } from '#domain/item/item-state.ts';
@@ -19,7 +19,7 @@ import { byImportance, isOlderRisk, isSuspected, isUrgentFinding } from './findi
 import { describeReading } from './fixed-issues.ts';
 import { plainCriteria } from './goal-report.ts';
 import { readInstructionNote } from './instruction-note.ts';
-import { isDismissed } from './item-report.ts';
+import { isDismissed, type ReportedItem } from './item-report.ts';
 import { listResultFindings, withoutRemovedWork } from './removed-work.ts';
 import type { ReportedTask } from './report-row.ts';
 import { findItemWait, type ItemWait, listTaskWaits, type ReportedRun } from './waiting-items.ts';
@@ -37,18 +37,6 @@ export interface Report {
   /** What a reader should know about the result. The open findings come first, the worst first. */
   readonly facts: readonly Fact[];
   readonly closedFindings: readonly Finding[];
-}
-
-export interface ReportedItem {
-  readonly item: ItemJson;
-  readonly wait: ItemWait | undefined;
-  /** The open findings that are about it. */
-  readonly findings: readonly Finding[];
-  /** Whether it gets no further without the user. */
-  readonly needsUser: boolean;
-  readonly isDismissed: boolean;
-  /** Whether it is done and has landed, while the rest of the run has not. */
-  readonly hasLandedEarly: boolean;
 }
 
 /** How much a fact matters. Even a shortened list keeps an `urgent` one, and the short form may merely count a `minor` one. */
@@ -205,7 +193,7 @@ function listSharedCommits(all: readonly ItemJson[], work: readonly ReportedTask
     if (items.length < 2) return [];
     const task = work.find((one) => listMergedCommits(one).includes(commit));
     const isWhole = (task?.parts?.filter(({ isRemoved }) => !isRemoved).length ?? 1) === 1;
-    const whyUndivided = isWhole && task ? readUndividedReason(task.notes) : undefined;
+    const whyUndivided = isWhole ? (task?.whyUndivided ?? undefined) : undefined;
     // It is expected of a task that no one has tried to divide.
     const rank = task?.parts === undefined && whyUndivided === undefined ? 'ordinary' : 'urgent';
     return { rank, items, kind: 'shared-commit', task, commit, whyUndivided };

@@ -5,8 +5,9 @@ import type { ItemJson } from '#domain/item/item.ts';
 import { hasState, type ItemState, isClaimed } from '#domain/item/item-state.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
 import { commandText, countPassed, countUnpassed } from '../evidence-text.ts';
+import type { ReportedItem } from '../item-report.ts';
 import type { Markup } from '../markup.ts';
-import type { Report, ReportedItem } from '../report-facts.ts';
+import type { Report } from '../report-facts.ts';
 import { isCheckedEarlier } from '../run-result.ts';
 import { nameItems } from './names.ts';
 

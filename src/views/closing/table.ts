@@ -3,8 +3,7 @@
 import type { ItemJson, TestProof } from '#domain/item/item.ts';
 import { hasState, isClaimed } from '#domain/item/item-state.ts';
 import { findProposedCommit, type ItemPull } from '#domain/item/pulls.ts';
-import { explainItem, formatCommits, outcomeText } from '../item-report.ts';
-import type { ReportedItem } from '../report-facts.ts';
+import { explainItem, formatCommits, outcomeText, type ReportedItem } from '../item-report.ts';
 import { withItemNames } from './names.ts';
 
 export interface IssueRow {
