@@ -91,15 +91,7 @@ export function undividedReason(error: unknown): string {
   return shortened(oneLine(messageOf(error)), MAX_LINE_CHARS);
 }
 
-const UNDIVIDED = 'The task lands as one commit instead of one for each item: ';
-
 /** The note of a task whose change could not be divided. */
 export function undividedNote(reason: string): string {
-  return `${UNDIVIDED}${reason}`;
-}
-
-/** The reason in the latest such note; undefined if there is none. The merge queue may write other lines before it. */
-export function readUndividedReason(notes: readonly { readonly text: string }[]): string | undefined {
-  const lines = notes.flatMap(({ text }) => text.split('\n'));
-  return lines.findLast((line) => line.startsWith(UNDIVIDED))?.slice(UNDIVIDED.length);
+  return `The task lands as one commit instead of one for each item: ${reason}`;
 }
