@@ -1,9 +1,9 @@
 /** What a report says about the GitHub issues of a run: how they have changed, and how to close them. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import { listAttempts } from '#domain/item/issue-attempt.ts';
 import type { IssueReading } from '#domain/item/issue-reading.ts';
-import { findIssueRecord, type PastAttempt } from '#domain/item/issue-record.ts';
+import { findIssueRecord, type PastTry } from '#domain/item/issue-record.ts';
+import { listIssueTries } from '#domain/item/issue-try.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { TaskJson } from '#domain/task/task.ts';
@@ -37,11 +37,11 @@ export function describeReading(
 /** The advice to close the fixed issues that GitHub will not close: those on a local branch, or in a pull request for another branch than the default one. */
 export function closingLines(run: RunJson, tasks: readonly TaskJson[]): readonly string[] {
   const { goal, into, result } = run;
-  const attempts = new Map(listAttempts(run, tasks).map((attempt) => [attempt.source, [attempt]]));
-  const fixed = [...attempts.keys()]
-    .flatMap((source) => findIssueRecord(source, { attempts }).history)
+  const tries = new Map(listIssueTries(run, tasks).map((issueTry) => [issueTry.source, [issueTry]]));
+  const fixed = [...tries.keys()]
+    .flatMap((source) => findIssueRecord(source, { tries }).history)
     .filter(({ fate }) => fate === 'delivered' || fate === 'in-review');
-  const commands = (some: readonly PastAttempt[]): readonly string[] =>
+  const commands = (some: readonly PastTry[]): readonly string[] =>
     formatIssueCommands(
       'close',
       some.map(({ source }) => source),

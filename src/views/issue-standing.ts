@@ -1,14 +1,14 @@
 /** What the surfaces say about where a GitHub issue stands. */
 
-import type { IssueNews, IssueStanding, PastAttempt } from '#domain/item/issue-record.ts';
+import type { IssueNews, IssueStanding, PastTry } from '#domain/item/issue-record.ts';
 import { describeArrival } from './pending-reverts.ts';
 
 /** Why an issue is not ready, as a clause that follows its name. */
 export function describeStanding(standing: Exclude<IssueStanding, { state: 'ready' }>): string {
   if (standing.state === 'in-planning') return `is being planned by process ${standing.pid}`;
-  const { attempt, state } = standing;
-  const { isMerged, landedOn, pendingRevert, pullRequest, run } = attempt;
-  if (state === 'waits') return describeWait(attempt);
+  const { issueTry, state } = standing;
+  const { isMerged, landedOn, pendingRevert, pullRequest, run } = issueTry;
+  if (state === 'waits') return describeWait(issueTry);
   if (state === 'in-run') {
     const command =
       run?.state === 'needs-review' ? 'review --run' : run?.state === 'interrupted' ? 'runs resume' : 'runs watch';
@@ -20,7 +20,7 @@ export function describeStanding(standing: Exclude<IssueStanding, { state: 'read
   return `is done in the ${state === 'delivered' ? 'merged' : 'open'} pull request ${pullRequest}`;
 }
 
-function describeWait({ fate, run }: PastAttempt): string {
+function describeWait({ fate, run }: PastTry): string {
   if (fate === 'undelivered')
     return `is done in run ${run?.id}, which has not landed (to see why: raft-manager runs show ${run?.id})`;
   if (fate === 'rejected') return 'had its pull request closed without a comment';
@@ -28,7 +28,7 @@ function describeWait({ fate, run }: PastAttempt): string {
 }
 
 /** Why an issue is planned again, as a clause that follows its name. */
-export function describeNews(news: IssueNews, { fate }: PastAttempt): string {
+export function describeNews(news: IssueNews, { fate }: PastTry): string {
   if (news === 'comment' && fate === 'rejected') return 'had its pull request closed, and has a comment';
   return NEWS[news];
 }

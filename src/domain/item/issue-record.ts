@@ -8,8 +8,8 @@
  * ```
  */
 
-import type { IssueAttempt, IssueOutcome } from './issue-attempt.ts';
 import { type IssueActivity, type IssueEvent, type IssueMark, listEventsSince, markIssue } from './issue-mark.ts';
+import type { IssueOutcome, IssueTry } from './issue-try.ts';
 
 /** A comment or review by a person with write access, on one of our pull requests. */
 interface PullComment {
@@ -31,10 +31,10 @@ export interface PastPullFacts {
 
 /** What the runs, git and GitHub say about issues. The maps and sets have the sources of issues as keys, except `pulls`. */
 export interface IssueFacts {
-  /** The attempts at each issue, oldest first. */
-  readonly attempts: ReadonlyMap<string, readonly IssueAttempt[]>;
+  /** The tries at each issue, oldest first. */
+  readonly tries: ReadonlyMap<string, readonly IssueTry[]>;
   readonly issues?: ReadonlyMap<string, IssueActivity>;
-  /** The pull requests of the attempts, by URL. One that is missing counts as open. */
+  /** The pull requests of the tries, by URL. One that is missing counts as open. */
   readonly pulls?: ReadonlyMap<string, PastPullFacts>;
   /** The pid of another `plan` that has taken the issue, and has not started its run. */
   readonly planners?: ReadonlyMap<string, number>;
@@ -43,26 +43,26 @@ export interface IssueFacts {
   readonly answered?: ReadonlySet<string>;
 }
 
-/** What has become of an attempt. A fixed issue is in review, delivered, rejected, reverted, or only in the result of its run. */
+/** What has become of a try. A fixed issue is in review, delivered, rejected, reverted, or only in the result of its run. */
 export type Fate = Exclude<IssueOutcome, 'fixed'> | 'delivered' | 'in-review' | 'rejected' | 'undelivered';
-export type PastAttempt = IssueAttempt & { readonly fate: Fate };
+export type PastTry = IssueTry & { readonly fate: Fate };
 
-/** Why an issue is ready after an attempt. */
+/** Why an issue is ready after a try. */
 export type IssueNews = IssueEvent | 'completion' | 'request' | 'revert';
 
-/** Where an issue stands, and the attempt that is the reason. */
+/** Where an issue stands, and the try that is the reason. */
 export type IssueStanding =
-  | { readonly state: 'ready'; readonly attempt?: PastAttempt; readonly news?: IssueNews }
+  | { readonly state: 'ready'; readonly issueTry?: PastTry; readonly news?: IssueNews }
   | { readonly state: 'in-planning'; readonly pid: number }
-  | { readonly state: 'delivered' | 'in-review' | 'in-run' | 'waits'; readonly attempt: PastAttempt };
+  | { readonly state: 'delivered' | 'in-review' | 'in-run' | 'waits'; readonly issueTry: PastTry };
 
 export type IssueRecord = IssueStanding & {
   readonly source: string;
-  /** Its attempts, oldest first. */
-  readonly history: readonly PastAttempt[];
+  /** Its tries, oldest first. */
+  readonly history: readonly PastTry[];
   /** The comments on pull requests that concern it: those that name it, and all of one that was closed unmerged. */
   readonly answers: readonly PullComment[];
-  /** Whether it has a comment that its latest attempt has not seen. */
+  /** Whether it has a comment that its latest try has not seen. */
   readonly hasNewComment: boolean;
   /** What a planner reads now. */
   readonly mark: IssueMark;
@@ -77,7 +77,7 @@ export function findIssueRecord(source: string, facts: IssueFacts): IssueRecord 
     (pull) => pull?.comments.filter(({ names }) => pull.state === 'CLOSED' || names.includes(source)) ?? [],
   );
   const unreplied = answers.flatMap(({ at, hasReply }) => (hasReply ? [] : at));
-  const eventsSince = ({ seen, startedAt }: IssueAttempt): readonly IssueEvent[] =>
+  const eventsSince = ({ seen, startedAt }: IssueTry): readonly IssueEvent[] =>
     listEventsSince(seen ?? { at: startedAt }, activity, unreplied);
   const latest = history.at(-1);
   return {
@@ -90,7 +90,7 @@ export function findIssueRecord(source: string, facts: IssueFacts): IssueRecord 
 
 interface KnownIssue extends Pick<IssueRecord, 'history' | 'source'> {
   readonly activity: IssueActivity;
-  eventsSince(attempt: IssueAttempt): readonly IssueEvent[];
+  eventsSince(issueTry: IssueTry): readonly IssueEvent[];
 }
 
 function findStanding(issue: KnownIssue, facts: IssueFacts): IssueStanding {
@@ -98,55 +98,55 @@ function findStanding(issue: KnownIssue, facts: IssueFacts): IssueStanding {
   const held = history.findLast(
     ({ fate, isHeld, takesOutRejected }) => isHeld && !(takesOutRejected && fate === 'rejected'),
   );
-  if (held !== undefined) return { state: 'in-run', attempt: held };
+  if (held !== undefined) return { state: 'in-run', issueTry: held };
   const pid = facts.planners?.get(source);
   if (pid !== undefined) return { state: 'in-planning', pid };
-  const attempt = history.findLast(({ fate, isCutShort }) => fate !== 'unfinished' && !isCutShort);
-  if (attempt === undefined) return { state: 'ready' };
-  const news = facts.named?.has(source) ? 'request' : findNews(attempt, issue, facts);
-  if (news !== undefined) return { state: 'ready', attempt, news };
-  return { state: attempt.fate === 'delivered' || attempt.fate === 'in-review' ? attempt.fate : 'waits', attempt };
+  const issueTry = history.findLast(({ fate, isCutShort }) => fate !== 'unfinished' && !isCutShort);
+  if (issueTry === undefined) return { state: 'ready' };
+  const news = facts.named?.has(source) ? 'request' : findNews(issueTry, issue, facts);
+  if (news !== undefined) return { state: 'ready', issueTry, news };
+  return { state: issueTry.fate === 'delivered' || issueTry.fate === 'in-review' ? issueTry.fate : 'waits', issueTry };
 }
 
-function findNews(attempt: PastAttempt, issue: KnownIssue, facts: IssueFacts): IssueNews | undefined {
-  const { fate } = attempt;
+function findNews(issueTry: PastTry, issue: KnownIssue, facts: IssueFacts): IssueNews | undefined {
+  const { fate } = issueTry;
   const { activity, eventsSince, source } = issue;
   if (fate === 'reverted') return 'revert';
   // Agents would find the change that is about to be reverted, and report that the issue needs no work.
-  if (attempt.pendingRevert !== undefined && fate !== 'rejected') return undefined;
-  if (fate === 'delivered' || fate === 'in-review') return isReopened(attempt, facts) ? 'reopening' : undefined;
+  if (issueTry.pendingRevert !== undefined && fate !== 'rejected') return undefined;
+  if (fate === 'delivered' || fate === 'in-review') return isReopened(issueTry, facts) ? 'reopening' : undefined;
   if (facts.answered?.has(source)) return 'request';
-  if (fate === 'rejected' && findPull(attempt, facts)?.comments.length) return 'comment';
-  const awaited = [...activity.needs, ...listAwaitedIssues(attempt)];
-  const hasCompletion = fate !== 'needless' && awaited.some((other) => isCompletedSince(attempt, other, facts));
-  return eventsSince(attempt)[0] ?? (hasCompletion ? 'completion' : undefined);
+  if (fate === 'rejected' && findPull(issueTry, facts)?.comments.length) return 'comment';
+  const awaited = [...activity.needs, ...listAwaitedIssues(issueTry)];
+  const hasCompletion = fate !== 'needless' && awaited.some((other) => isCompletedSince(issueTry, other, facts));
+  return eventsSince(issueTry)[0] ?? (hasCompletion ? 'completion' : undefined);
 }
 
 /** Whether an issue was reopened after it was fixed. A reopening while the run worked says nothing about its open pull request. */
-function isReopened({ endedAt, fate, seen, source }: PastAttempt, { issues }: IssueFacts): boolean {
+function isReopened({ endedAt, fate, seen, source }: PastTry, { issues }: IssueFacts): boolean {
   const at = issues?.get(source)?.reopenedAt ?? 0;
   return at > (seen?.at ?? endedAt) && (fate === 'delivered' || at > endedAt);
 }
 
-function listHistory(source: string, facts: IssueFacts): readonly PastAttempt[] {
-  return (facts.attempts.get(source) ?? []).map((attempt) => {
-    const isWithdrawn = findPull(attempt.pendingRevert ?? {}, facts)?.state === 'CLOSED';
-    return { ...attempt, ...(isWithdrawn && { pendingRevert: undefined }), fate: findFate(attempt, facts) };
+function listHistory(source: string, facts: IssueFacts): readonly PastTry[] {
+  return (facts.tries.get(source) ?? []).map((issueTry) => {
+    const isWithdrawn = findPull(issueTry.pendingRevert ?? {}, facts)?.state === 'CLOSED';
+    return { ...issueTry, ...(isWithdrawn && { pendingRevert: undefined }), fate: findFate(issueTry, facts) };
   });
 }
 
-function findFate(attempt: IssueAttempt, facts: IssueFacts): Fate {
-  const { goneFrom, isMerged, landedOn, outcome, pullRequest, run } = attempt;
+function findFate(issueTry: IssueTry, facts: IssueFacts): Fate {
+  const { goneFrom, isMerged, landedOn, outcome, pullRequest, run } = issueTry;
   if (outcome !== 'fixed') return outcome;
-  if (goneFrom !== undefined || findPull(attempt.pendingRevert ?? {}, facts)?.state === 'MERGED') return 'reverted';
+  if (goneFrom !== undefined || findPull(issueTry.pendingRevert ?? {}, facts)?.state === 'MERGED') return 'reverted';
   if (landedOn !== undefined || isMerged) return 'delivered';
   if (pullRequest === undefined) return run?.state === 'finished' ? 'undelivered' : 'unfinished';
   const fates = { CLOSED: 'rejected', MERGED: 'delivered', OPEN: 'in-review' } as const;
-  return fates[findPull(attempt, facts)?.state ?? 'OPEN'];
+  return fates[findPull(issueTry, facts)?.state ?? 'OPEN'];
 }
 
 function findPull(
-  { pullRequest = '' }: Pick<IssueAttempt, 'pullRequest'>,
+  { pullRequest = '' }: Pick<IssueTry, 'pullRequest'>,
   { pulls }: IssueFacts,
 ): PastPullFacts | undefined {
   return pulls?.get(pullRequest);
@@ -155,20 +155,20 @@ function findPull(
 /** The id of an item that stands for an issue, or an agent's reference to one. The group is its number. */
 const ISSUE_NAME = /(?:\b(?:item|context)-|(?<!\w)#)(\d{1,9})\b/g;
 
-/** The sources of the issues that an attempt has named in its question, or as what a failed item needs. */
-export function listAwaitedIssues({ account, needs = [], of = '', outcome, source }: IssueAttempt): readonly string[] {
+/** The sources of the issues that a try has named in its question, or as what a failed item needs. */
+export function listAwaitedIssues({ account, needs = [], of = '', outcome, source }: IssueTry): readonly string[] {
   if (outcome !== 'asked' && outcome !== 'given-up') return [];
   const names = [of, ...(outcome === 'asked' ? [account] : needs)].join('\n');
   const sources = [...names.matchAll(ISSUE_NAME)].map(([, number = '']) => source.replace(/\d+$/, number));
   return [...new Set(sources)].filter((other) => other !== source);
 }
 
-/** Whether the issue `other` is complete, and the run of `attempt` did not have its work. */
-function isCompletedSince({ startedAt }: IssueAttempt, other: string, facts: IssueFacts): boolean {
-  const attempts = listHistory(other, facts);
-  const beside = attempts.find((one) => one.startedAt === startedAt);
+/** Whether the issue `other` is complete, and the run of `issueTry` did not have its work. */
+function isCompletedSince({ startedAt }: IssueTry, other: string, facts: IssueFacts): boolean {
+  const tries = listHistory(other, facts);
+  const beside = tries.find((one) => one.startedAt === startedAt);
   if (beside?.outcome === 'fixed' || beside?.outcome === 'needless') return false;
-  const latest = attempts.at(-1);
+  const latest = tries.at(-1);
   if (latest?.fate === 'delivered' && latest.startedAt > startedAt && !isReopened(latest, facts)) return true;
   const completedAt = facts.issues?.get(other)?.completedAt;
   return completedAt !== undefined && (beside !== undefined || completedAt > startedAt);

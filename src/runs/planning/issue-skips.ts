@@ -50,12 +50,12 @@ export function describeSkips(
   };
 }
 
-/** The lines that say why planned issues are back after an earlier attempt. */
+/** The lines that say why planned issues are back after an earlier try. */
 export function describeReturns(issues: readonly Issue[], records: IssueRecords): readonly string[] {
   const returned = issues.flatMap(({ number }) => {
     const record = records.get(number);
-    if (record?.state !== 'ready' || record.attempt === undefined || record.news === undefined) return [];
-    return { key: String(number), why: describeNews(record.news, record.attempt) };
+    if (record?.state !== 'ready' || record.issueTry === undefined || record.news === undefined) return [];
+    return { key: String(number), why: describeNews(record.news, record.issueTry) };
   });
   return groupByReason(returned).map((clause) => `planned again: ${clause}`);
 }

@@ -1,7 +1,7 @@
-/** Collects what has been said about issues: on GitHub, on our pull requests, and by earlier attempts. */
+/** Collects what has been said about issues: on GitHub, on our pull requests, and by earlier tries. */
 
 import { listText } from '#base/values/text.ts';
-import type { PastAttempt } from '#domain/item/issue-record.ts';
+import type { PastTry } from '#domain/item/issue-record.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import { type Issue, nodesOf, PAGE_SIZE } from '#integrations/import/github-issues.ts';
 import { listShownComments, listTrustedComments, type TrustRules } from '#integrations/import/github-trust.ts';
@@ -9,21 +9,21 @@ import { visibleText } from '#integrations/import/visible-text.ts';
 import type { IssueRemark } from '#prompts/issue-text.ts';
 import type { IssueRecords } from '../read/issue-records.ts';
 
-/** The most earlier attempts at one issue that agents get: a rejected change, the question about it, and a failure. */
-const MAX_ATTEMPTS = 3;
+/** The most earlier tries at one issue that agents get: a rejected change, the question about it, and a failure. */
+const MAX_TRIES = 3;
 
 export interface ThreadSources extends Pick<GithubSource, 'permissions'>, Omit<TrustRules, 'permissions'> {
   readonly records: IssueRecords;
   /** What `describeChanges` has found. */
-  readonly changes: ReadonlyMap<PastAttempt, string>;
+  readonly changes: ReadonlyMap<PastTry, string>;
 }
 
 /** A remark with GitHub's time in ms. */
 type TimedRemark = IssueRemark & { readonly at: number };
 
-/** The latest attempts at an issue that have come to a conclusion, oldest first. */
-export function listToldAttempts({ number }: Issue, records: IssueRecords): readonly PastAttempt[] {
-  return (records.get(number)?.history ?? []).filter(({ fate }) => fate !== 'unfinished').slice(-MAX_ATTEMPTS);
+/** The latest tries at an issue that have come to a conclusion, oldest first. */
+export function listToldTries({ number }: Issue, records: IssueRecords): readonly PastTry[] {
+  return (records.get(number)?.history ?? []).filter(({ fate }) => fate !== 'unfinished').slice(-MAX_TRIES);
 }
 
 /** The trusted remarks about an issue, oldest first. The permissions of its commenters must be loaded. */
@@ -43,13 +43,13 @@ export function listRemarks(issue: Issue, sources: ThreadSources): readonly Issu
       at,
     }),
   );
-  const attempts = listToldAttempts(issue, records).flatMap((attempt): TimedRemark | readonly [] => {
-    const { account, fate, seen, startedAt } = attempt;
-    const text = `${account}\n\n${changes.get(attempt) ?? ''}`.trim() || 'This clone has no details.';
+  const tries = listToldTries(issue, records).flatMap((issueTry): TimedRemark | readonly [] => {
+    const { account, fate, seen, startedAt } = issueTry;
+    const text = `${account}\n\n${changes.get(issueTry) ?? ''}`.trim() || 'This clone has no details.';
     return fate === 'unfinished' ? [] : { kind: 'attempt', fate, text, at: seen?.at ?? startedAt };
   });
-  // An attempt has the time of the last event that it has seen, and the sort is stable.
-  return [...onIssue, ...onPulls, ...attempts].sort((one, other) => one.at - other.at);
+  // A try has the time of the last event that it has seen, and the sort is stable.
+  return [...onIssue, ...onPulls, ...tries].sort((one, other) => one.at - other.at);
 }
 
 /** One warning that names the issues of which a reader sees more comments than the agents. Empty if there are none. */

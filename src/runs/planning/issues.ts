@@ -14,8 +14,8 @@ import { toolNamed } from '#integrations/import/tool.ts';
 import { overridingRepository } from '#integrations/pull-request/remotes.ts';
 import { claimIssues, type IssueClaim, type IssuePlanning, lockSelection } from '#swarm/data-dir/plannings.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
-import { readCloneHistory } from '../read/issue-attempts.ts';
 import { readIssueRecords } from '../read/issue-records.ts';
+import { readCloneHistory } from '../read/issue-tries.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import { describeChanges } from './earlier-change.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
@@ -23,7 +23,7 @@ import { listCandidates, type ReadyIssue } from './issue-candidates.ts';
 import { quoteIssue, writeSections } from './issue-sections.ts';
 import { selectIssues } from './issue-selection.ts';
 import { describeReturns, describeSkips } from './issue-skips.ts';
-import { listToldAttempts } from './issue-threads.ts';
+import { listToldTries } from './issue-threads.ts';
 import type { CheckedAnswer } from './planner.ts';
 import { whyNoStrangers, whyStrict } from './strangers.ts';
 
@@ -98,8 +98,8 @@ async function selectBacklog(
     candidates.map((one) => ({ ...one, bytes: 0 })),
     limit,
   );
-  const attempts = first.flatMap(({ issue }) => listToldAttempts(issue, records));
-  const changes = await describeChanges(attempts, { ...context, agentFiles: runOptions?.agentFile ?? [], repository });
+  const tries = first.flatMap(({ issue }) => listToldTries(issue, records));
+  const changes = await describeChanges(tries, { ...context, agentFiles: runOptions?.agentFile ?? [], repository });
   const sources = { ...context, ...source, changes, gh, labels, records, trustedLabels, whyNoVouching };
   const issues = selectIssues(
     first.map(({ id, issue, needs }) => quoteIssue(issue, { id, needs }, sources)),

@@ -9,8 +9,8 @@ import { toolNamed } from '#integrations/import/tool.ts';
 import { readPlannings, recordTickets } from '#swarm/data-dir/plannings.ts';
 import { describeStanding } from '#views/issue-standing.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
-import { formatTicketSource, readCloneHistory } from '../read/issue-attempts.ts';
 import { readTicketRecords } from '../read/issue-records.ts';
+import { formatTicketSource, readCloneHistory } from '../read/issue-tries.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalPlan, GoalRequest } from './goal-plan.ts';
 import type { Backlog } from './issues.ts';
@@ -113,7 +113,7 @@ async function readDoneTickets(request: Request, digests: readonly string[]): Pr
  */
 function whySkipped(record: IssueRecord | undefined, goal: string): string | undefined {
   if (record === undefined || record.state === 'ready' || record.state === 'in-planning') return undefined;
-  const { commits, fate, pullRequest, run } = record.attempt;
+  const { commits, fate, pullRequest, run } = record.issueTry;
   if (record.state === 'waits' && fate === 'asked' && goal.trim() === '')
     return `${describeStanding(record)} (to see it: raft-manager runs show ${run?.id})`;
   if (record.state === 'waits' && fate === 'rejected') return `was done in ${pullRequest}, which is closed`;

@@ -1,7 +1,6 @@
 /** Collects the facts about GitHub issues and tickets from this clone, GitHub and git, and returns where each stands. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
-import type { IssueAttempt } from '#domain/item/issue-attempt.ts';
 import {
   findIssueRecord,
   type IssueFacts,
@@ -9,6 +8,7 @@ import {
   listAwaitedIssues,
   type PastPullFacts,
 } from '#domain/item/issue-record.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
 import { Permissions } from '#integrations/import/github-access.ts';
@@ -16,12 +16,12 @@ import { repositoryAt, sourceOfIssue } from '#integrations/import/github-reposit
 import type { Tool } from '#integrations/import/tool.ts';
 import { listNeededIssues, readActivities } from '#integrations/issues/activity.ts';
 import { listNamedIssues } from '#integrations/issues/references.ts';
-import { listDescribedAttempts } from '#integrations/pull-request/described-attempts.ts';
+import { listDescribedTries } from '#integrations/pull-request/described-tries.ts';
 import { describeStanding } from '#views/issue-standing.ts';
 import { commitOf } from '#work/git/place.ts';
 import { findGoneWork } from '#work/worktree/result/gone-work.ts';
 import type { ReadContext } from '../record/context.ts';
-import { type CloneHistory, readCloneHistory } from './issue-attempts.ts';
+import { type CloneHistory, readCloneHistory } from './issue-tries.ts';
 
 /** The records of issues, by number. */
 export type IssueRecords = ReadonlyMap<number, IssueRecord>;
@@ -44,15 +44,15 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   const { repository, selected } = read;
   if (selected.length === 0) return new Map();
   const { described, pulls } = await readPulls(read, history);
-  const all = [...history.attempts, ...described];
+  const all = [...history.tries, ...described];
   const own = ofSelected(all, read);
-  const gone = await findGoneAttempts(own, pulls, request);
+  const gone = await findGoneTries(own, pulls, request);
   const awaited = [
     ...own.flatMap(listAwaitedIssues).map((source) => Number(parseIssueSource(source)?.number)),
     ...selected.flatMap((issue) => listNeededIssues(issue, read)),
   ];
   return findRecords(read, {
-    attempts: all.map((attempt) => ({ ...attempt, goneFrom: gone.get(attempt) })),
+    tries: all.map((issueTry) => ({ ...issueTry, goneFrom: gone.get(issueTry) })),
     ...{ pulls, planners: history.planners, issues: await readActivities(read, awaited) },
     answered: new Set(listNamedIssues(goal, repository).map((number) => sourceOfIssue(repository, number))),
   });
@@ -64,7 +64,7 @@ export async function readTicketRecords(
   request: Omit<RecordRequest, 'goal'> & { readonly gh: Tool },
 ): Promise<ReadonlyMap<string, IssueRecord>> {
   const { gh, history } = request;
-  const own = history.attempts.filter(({ source }) => sources.includes(source));
+  const own = history.tries.filter(({ source }) => sources.includes(source));
   const urls = own.flatMap(listPullUrls);
   const repository = urls[0] === undefined ? undefined : repositoryAt(urls[0]);
   const access = repository && { gh, repository, permissions: new Permissions(gh, repository) };
@@ -72,25 +72,25 @@ export async function readTicketRecords(
   // A comment is no news, because the agents of a ticket would not get it.
   for (const [url, pull] of pulls)
     pulls.set(url, { ...pull, comments: [], ...(history.pulls.get(url) && { state: 'MERGED' }) });
-  const gone = await findGoneAttempts(own, pulls, request);
-  const attempts = Map.groupBy(
-    own.map((attempt) => ({ ...attempt, goneFrom: gone.get(attempt) })),
+  const gone = await findGoneTries(own, pulls, request);
+  const tries = Map.groupBy(
+    own.map((issueTry) => ({ ...issueTry, goneFrom: gone.get(issueTry) })),
     ({ source }) => source,
   );
-  return new Map(sources.map((source) => [source, findIssueRecord(source, { attempts, pulls })]));
+  return new Map(sources.map((source) => [source, findIssueRecord(source, { tries, pulls })]));
 }
 
-/** The pull requests of the selected issues, and the attempts of the runs that only their descriptions tell of. */
-async function readPulls(read: SelectedIssues, { attempts, branches, pulls: own }: CloneHistory) {
+/** The pull requests of the selected issues, and the tries of the runs that only their descriptions tell of. */
+async function readPulls(read: SelectedIssues, { tries, branches, pulls: own }: CloneHistory) {
   const { listResultPulls, readPastPulls } = await loadPastPulls();
   const listed = await listResultPulls(Math.min(...read.selected.map(({ number }) => number)), read);
   const unknown = [...listed.keys()].filter((url) => !own.has(url));
-  const known = ofSelected(attempts, read).flatMap(listPullUrls);
+  const known = ofSelected(tries, read).flatMap(listPullUrls);
   const pulls = new Map(await readPastPulls([...unknown, ...known], read));
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
-  const described = [...pulls].flatMap(([url, pull]): readonly IssueAttempt[] => {
-    const rows = unknown.includes(url) ? listDescribedAttempts({ ...pull, url }, read.repository.path) : [];
+  const described = [...pulls].flatMap(([url, pull]): readonly IssueTry[] => {
+    const rows = unknown.includes(url) ? listDescribedTries({ ...pull, url }, read.repository.path) : [];
     // A run records only its latest pull request. That of an earlier part adds its comments, but the run knows the outcomes.
     const isOfOwnRun = branches.has(listed.get(url) ?? '');
     return isOfOwnRun ? rows.map((row) => ({ ...row, outcome: 'unfinished', startedAt: 0 })) : rows;
@@ -98,16 +98,13 @@ async function readPulls(read: SelectedIssues, { attempts, branches, pulls: own 
   return { described, pulls };
 }
 
-function listPullUrls({ pendingRevert, pullRequest }: IssueAttempt): readonly string[] {
+function listPullUrls({ pendingRevert, pullRequest }: IssueTry): readonly string[] {
   return [pullRequest ?? [], pendingRevert?.pullRequest ?? []].flat();
 }
 
-function ofSelected(
-  attempts: readonly IssueAttempt[],
-  { repository, selected }: SelectedIssues,
-): readonly IssueAttempt[] {
+function ofSelected(tries: readonly IssueTry[], { repository, selected }: SelectedIssues): readonly IssueTry[] {
   const sources = new Set(selected.map(({ number }) => sourceOfIssue(repository, number)));
-  return attempts.filter(({ source }) => sources.has(source));
+  return tries.filter(({ source }) => sources.has(source));
 }
 
 /** The issues that an import skips for their pull request. It does not skip those that runs have, or that wait. */
@@ -115,54 +112,54 @@ export async function readProposedIssues(
   read: SelectedIssues,
   context: Omit<ReadContext, 'warn'>,
 ): Promise<ProposedIssues> {
-  const attempts = ofSelected((await readCloneHistory(context)).attempts, read)
+  const tries = ofSelected((await readCloneHistory(context)).tries, read)
     .filter(({ outcome, pullRequest }) => outcome === 'fixed' && pullRequest)
-    .map((attempt) => ({ ...attempt, isHeld: false, landedOn: undefined }));
-  const urls = attempts.flatMap(({ pullRequest }) => pullRequest ?? []);
+    .map((issueTry) => ({ ...issueTry, isHeld: false, landedOn: undefined }));
+  const urls = tries.flatMap(({ pullRequest }) => pullRequest ?? []);
   const pulls = await (await loadPastPulls()).readPastPulls(urls, read);
-  return listProposedIssues(findRecords(read, { attempts, pulls, issues: await readActivities(read, []) }));
+  return listProposedIssues(findRecords(read, { tries, pulls, issues: await readActivities(read, []) }));
 }
 
 export function listProposedIssues(records: IssueRecords): ProposedIssues {
   const proposed = new Map<number, string | undefined>();
   for (const [number, record] of records) {
     if (record.state === 'in-review' || record.state === 'delivered') proposed.set(number, describeStanding(record));
-    else if (record.state === 'ready' && record.attempt?.fate === 'in-review') proposed.set(number, undefined);
+    else if (record.state === 'ready' && record.issueTry?.fate === 'in-review') proposed.set(number, undefined);
   }
   return proposed;
 }
 
 function findRecords(
   { repository, selected, selection }: SelectedIssues,
-  { attempts: all, ...others }: Omit<IssueFacts, 'attempts'> & { readonly attempts: readonly IssueAttempt[] },
+  { tries: all, ...others }: Omit<IssueFacts, 'tries'> & { readonly tries: readonly IssueTry[] },
 ): IssueRecords {
   const nameOf = (number: number): string => sourceOfIssue(repository, number);
-  const attempts = new Map<string, IssueAttempt[]>();
-  for (const attempt of all.toSorted((one, other) => one.startedAt - other.startedAt))
-    if (attempts.get(attempt.source)?.push(attempt) === undefined) attempts.set(attempt.source, [attempt]);
-  const facts = { ...others, attempts, named: new Set(selection.numbers.map(nameOf)) };
+  const tries = new Map<string, IssueTry[]>();
+  for (const issueTry of all.toSorted((one, other) => one.startedAt - other.startedAt))
+    if (tries.get(issueTry.source)?.push(issueTry) === undefined) tries.set(issueTry.source, [issueTry]);
+  const facts = { ...others, tries, named: new Set(selection.numbers.map(nameOf)) };
   return new Map(selected.map(({ number }) => [number, findIssueRecord(nameOf(number), facts)]));
 }
 
-/** The fixed attempts whose change is gone from their target, each with its tip. A target that git lacks has the change. */
-async function findGoneAttempts(
-  attempts: readonly IssueAttempt[],
+/** The fixed tries whose change is gone from their target, each with its tip. A target that git lacks has the change. */
+async function findGoneTries(
+  tries: readonly IssueTry[],
   pulls: ReadonlyMap<string, PastPullFacts & { readonly baseTip: string | undefined }>,
   { history, ...place }: Omit<RecordRequest, 'goal'>,
-): Promise<ReadonlyMap<IssueAttempt, string>> {
-  const targetOf = ({ isMerged, landedOn, pullRequest = '', run }: IssueAttempt): string | undefined => {
+): Promise<ReadonlyMap<IssueTry, string>> {
+  const targetOf = ({ isMerged, landedOn, pullRequest = '', run }: IssueTry): string | undefined => {
     if (landedOn !== undefined) return history.elsewhere.has(run?.id ?? '') ? undefined : `refs/heads/${landedOn}`;
     const pull = pulls.get(pullRequest);
     return isMerged || pull?.state === 'MERGED' ? pull?.baseTip : undefined;
   };
-  const fixed = attempts.filter(({ outcome }) => outcome === 'fixed');
-  const gone = new Map<IssueAttempt, string>();
+  const fixed = tries.filter(({ outcome }) => outcome === 'fixed');
+  const gone = new Map<IssueTry, string>();
   for (const target of new Set(fixed.map(targetOf))) {
     const tip = target && (await commitOf(place, target));
     if (!tip) continue;
-    const landed = fixed.filter((attempt) => targetOf(attempt) === target);
-    const work = new Map(landed.map((attempt) => [attempt, attempt.commits]));
-    for (const attempt of await findGoneWork(place, work, tip)) gone.set(attempt, tip);
+    const landed = fixed.filter((issueTry) => targetOf(issueTry) === target);
+    const work = new Map(landed.map((issueTry) => [issueTry, issueTry.commits]));
+    for (const issueTry of await findGoneWork(place, work, tip)) gone.set(issueTry, tip);
   }
   return gone;
 }

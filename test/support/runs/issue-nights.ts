@@ -8,9 +8,9 @@ import { describeChanges } from '#runs/planning/earlier-change.ts';
 import { listCandidates } from '#runs/planning/issue-candidates.ts';
 import { selectIssues } from '#runs/planning/issue-selection.ts';
 import { describeReturns, describeSkips } from '#runs/planning/issue-skips.ts';
-import { listRemarks, listToldAttempts } from '#runs/planning/issue-threads.ts';
-import { toCloneHistory } from '#runs/read/issue-attempts.ts';
+import { listRemarks, listToldTries } from '#runs/planning/issue-threads.ts';
 import { readIssueRecords } from '#runs/read/issue-records.ts';
+import { toCloneHistory } from '#runs/read/issue-tries.ts';
 import { laterRevertsAmong } from '#runs/read/later-reverts.ts';
 import { RUN, TASK } from '../domain/ended-task.ts';
 import { GitHubModel, type Pull } from '../forge/github-model.ts';
@@ -173,7 +173,7 @@ export class IssueNights {
     const told = async (number: number) => {
       const issue = issues.find((one) => one.number === number);
       const place = { agentFiles: [], cwd: top, environment: process.env, repository: top };
-      const changes = await describeChanges(listToldAttempts(issue, records), place);
+      const changes = await describeChanges(listToldTries(issue, records), place);
       const remarks = listRemarks(issue, { ...read, changes, records, trustedLabels: [] });
       return remarks.map(({ fate, kind, text }) => `${fate ?? kind}: ${text}`).join('\n');
     };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SwarmError } from '#base/errors/errors.ts';
 import { NO_USAGE } from '#domain/task/usage.ts';
-import { listDescribedAttempts } from '#integrations/pull-request/described-attempts.ts';
+import { listDescribedTries } from '#integrations/pull-request/described-tries.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { writeDueDigest } from '#runs/host/digest.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
@@ -211,7 +211,7 @@ test('a description is updated and read back', () => {
   const log = checked([], { i3: { outcome: { is: 'open', reason: 'Is `a_b` or a|b right?' } } });
   const body = bodyFor(log);
   expect(bodyFor(log, {}, `Above\n${body}\nBelow`)).toBe(`Above\n${body}\nBelow`);
-  expect(listDescribedAttempts({ body, createdAt: 0, url: '' }, 'acme/app')).toMatchObject([
+  expect(listDescribedTries({ body, createdAt: 0, url: '' }, 'acme/app')).toMatchObject([
     { source: 'acme/app#1', outcome: 'fixed', commits: [expect.stringMatching(/^\w{8}$/)] },
     { source: 'acme/app#2', outcome: 'fixed' },
     { source: 'acme/app#3', outcome: 'asked', account: 'Is `a_b` or a|b right?' },
@@ -223,7 +223,7 @@ test('the description of release 0.10.0 is read too', () => {
   const rows =
     '- **open** `item-3`: Colors (#3)\n  - Red or blue\\_?\n- **done** `item-1`: Codes Closes #1\n  - 0123abcd';
   const body = `<!-- raft-manager -->\n### Goal\nx\n\n### Items\n${rows}\n\n### Tasks\n<!-- raft-manager -->`;
-  expect(listDescribedAttempts({ body, createdAt: 0, url: '' }, 'acme/app')).toMatchObject([
+  expect(listDescribedTries({ body, createdAt: 0, url: '' }, 'acme/app')).toMatchObject([
     { outcome: 'asked', account: 'Red or blue_?' },
     { outcome: 'fixed', commits: ['0123abcd'] },
   ]);

@@ -12,11 +12,11 @@ import type { ItemJson } from './item.ts';
 import { itemState } from './item-state.ts';
 import { findProposedCommit } from './pulls.ts';
 
-/** How an attempt has ended. `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
+/** How a try has ended. `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
 export type IssueOutcome = 'asked' | 'fixed' | 'given-up' | 'needless' | 'reverted' | 'unfinished';
 
-export interface IssueAttempt {
-  /** The issue, as `OWNER/NAME#NUMBER`, or the name that `listAttempts` was given for a ticket. */
+export interface IssueTry {
+  /** The issue, as `OWNER/NAME#NUMBER`, or the name that `listIssueTries` was given for a ticket. */
   readonly source: string;
   readonly outcome: IssueOutcome;
   /** The run that has made it. Absent if only a planner has seen the issue, or only a pull request tells of the run. */
@@ -27,7 +27,7 @@ export interface IssueAttempt {
   readonly takesOutRejected?: boolean;
   /** Whether a cancel or the budget has ended the work, so that the issue has not had its turn. */
   readonly isCutShort?: boolean;
-  /** When it started: wall clock in ms. The attempts of one run have the same start. */
+  /** When it started: wall clock in ms. The tries of one run have the same start. */
   readonly startedAt: number;
   readonly endedAt: number;
   /** What its planner has read of the issue. Absent unless `plan` has read it in this clone. */
@@ -53,16 +53,16 @@ export interface IssueAttempt {
 }
 
 /**
- * The attempts of a run, as items or as imported tasks. `tasks` have their reverts marked. `tickets` has the sources of the items or
+ * The tries of a run, as items or as imported tasks. `tasks` have their reverts marked. `tickets` has the sources of the items or
  * tasks that stand for the tickets of a file, by their bare ids.
  */
-export function listAttempts(
+export function listIssueTries(
   run: RunJson,
   tasks: readonly TaskJson[],
   tickets: ReadonlyMap<string, string> = new Map(),
-): readonly IssueAttempt[] {
+): readonly IssueTry[] {
   const { createdAt, endedAt, goal, id, landedPart, result, state } = run;
-  // A follow-up has the attempt at an item that it works on.
+  // A follow-up has the try at an item that it works on.
   const items = goal?.items?.filter((item) => item.run === undefined || item.tasks.length === 0) ?? [];
   const work = [
     ...items.map((item) => ({
@@ -75,15 +75,15 @@ export function listAttempts(
       return source == null ? [] : { ...describeTask(task, run), source };
     }),
   ];
-  return work.flatMap(({ isHeld, hasLandedEarly, pullRequest, source, ...attempt }) => {
+  return work.flatMap(({ isHeld, hasLandedEarly, pullRequest, source, ...issueTry }) => {
     if (source === undefined) return [];
     const landedOn = result?.into ?? (hasLandedEarly ? landedPart?.into : undefined);
     return {
-      ...attempt,
+      ...issueTry,
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
       ...{ isHeld: isHeld && !hasEnded(state) && !hasLandedEarly, landedOn },
       isMerged: hasLandedEarly && landedOn === undefined,
-      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...attempt, hasLandedEarly }) : pullRequest,
+      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...issueTry, hasLandedEarly }) : pullRequest,
       takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
     };
   });
@@ -98,7 +98,7 @@ function findSharedPull(
 }
 
 type Work = Pick<
-  IssueAttempt,
+  IssueTry,
   'account' | 'commits' | 'isCutShort' | 'needs' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
 > & {
   readonly isHeld: boolean;

@@ -1,7 +1,7 @@
 /** Reads what the runs and the planners of this clone have done with GitHub issues and the tickets of files. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { type IssueAttempt, listAttempts } from '#domain/item/issue-attempt.ts';
+import { type IssueTry, listIssueTries } from '#domain/item/issue-try.ts';
 import { isUnmet, itemState, withState } from '#domain/item/item-state.ts';
 import { listPullRequests, type RunJson } from '#domain/run/run.ts';
 import { markReverted } from '#domain/task/reverts.ts';
@@ -14,7 +14,7 @@ import { hasLandedElsewhere } from './gone-items.ts';
 import { readOrigins } from './later-reverts.ts';
 
 export interface CloneHistory {
-  readonly attempts: readonly IssueAttempt[];
+  readonly tries: readonly IssueTry[];
   /** The URLs of the pull requests of the runs, and whether a follower has found that each has landed. */
   readonly pulls: ReadonlyMap<string, boolean>;
   /** The result branches of the runs. */
@@ -39,7 +39,7 @@ export async function readCloneHistory(context: Omit<ReadContext, 'warn'>): Prom
   return toCloneHistory(runs, plannings);
 }
 
-/** The source of the attempts at the item or task `id` of a plan, which stands for a ticket. */
+/** The source of the tries at the item or task `id` of a plan, which stands for a ticket. */
 export function formatTicketSource(planId: string, id: string): string {
   return `ticket:${planId}/${id}`;
 }
@@ -55,23 +55,23 @@ export function toCloneHistory(
   plannings: ReturnType<typeof readPlannings>,
 ): CloneHistory {
   const records = runs.map(({ run }) => run);
-  const attempts = runs.flatMap(({ run, tasks }) => {
+  const tries = runs.flatMap(({ run, tasks }) => {
     // A plan that has lost its id is taken for the latest one. Plans with the same text have the same id.
     const { planId } = readOrigins(run);
     const earlier = plannings.filter((one) => one.at <= run.createdAt && (planId ?? one.planId) === one.planId);
     const ids = earlier.flatMap((one) => one.tickets ?? []).flatMap((ticket) => ticket.ids);
     const tickets = new Map(planId === undefined ? [] : ids.map((id) => [id, formatTicketSource(planId, id)]));
-    return listAttempts(withOwnItems(run, records), tasks, tickets).map((attempt) => ({
-      ...attempt,
-      seen: earlier.findLast(({ marks }) => attempt.source in marks)?.marks[attempt.source],
+    return listIssueTries(withOwnItems(run, records), tasks, tickets).map((issueTry) => ({
+      ...issueTry,
+      seen: earlier.findLast(({ marks }) => issueTry.source in marks)?.marks[issueTry.source],
     }));
   });
   const waiting = plannings.filter(
-    ({ at, marks, pid }) => pid !== undefined && !attempts.some((one) => one.startedAt >= at && one.source in marks),
+    ({ at, marks, pid }) => pid !== undefined && !tries.some((one) => one.startedAt >= at && one.source in marks),
   );
   const merged = new Set(records.flatMap(({ follow }) => (follow?.state === 'merged' ? follow.url : [])));
   return {
-    attempts: [...attempts, ...plannings.flatMap(listPlannerAttempts)],
+    tries: [...tries, ...plannings.flatMap(listPlannerTries)],
     pulls: new Map(records.flatMap(listPullRequests).map((url) => [url, merged.has(url)])),
     branches: new Set(records.map(({ id }) => resultBranch(id))),
     elsewhere: new Set(records.flatMap((run) => (hasLandedElsewhere(run) ? run.id : []))),
@@ -80,7 +80,7 @@ export function toCloneHistory(
 }
 
 /**
- * A run with only the items that it has attempted: a follow-up also lists those that nobody has answered. An item of which a
+ * A run with only the items that it has tried: a follow-up also lists those that nobody has answered. An item of which a
  * repair has removed a part, as a reviewer has asked, counts as reverted.
  */
 function withOwnItems(run: RunJson, all: readonly RunJson[]): RunJson {
@@ -98,7 +98,7 @@ function withOwnItems(run: RunJson, all: readonly RunJson[]): RunJson {
   return { ...run, goal: { ...goal, items } };
 }
 
-function listPlannerAttempts({ at, marks, outcomes = {} }: IssuePlanning): readonly IssueAttempt[] {
+function listPlannerTries({ at, marks, outcomes = {} }: IssuePlanning): readonly IssueTry[] {
   return Object.entries(outcomes).map(([source, { is, of, reason = '' }]) => ({
     ...{ source, of, account: reason, commits: [], startedAt: at, endedAt: at, seen: marks[source] },
     outcome: is === 'open' ? 'asked' : 'needless',

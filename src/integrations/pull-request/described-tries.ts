@@ -1,6 +1,6 @@
 /** Reads from the description of a pull request what its run has done with each issue, for a clone that lacks the run. */
 
-import type { IssueAttempt, IssueOutcome } from '#domain/item/issue-attempt.ts';
+import type { IssueOutcome, IssueTry } from '#domain/item/issue-try.ts';
 import { sourceOf } from '../import/source.ts';
 import { splitDescription } from './description.ts';
 
@@ -20,11 +20,11 @@ const OUTCOMES: readonly (readonly [RegExp, IssueOutcome])[] = [
   [/^reverted/, 'reverted'],
 ];
 
-/** The attempts at issues of the repository `path`. Their commits are abbreviated, and their time is that of the pull request. */
-export function listDescribedAttempts(
+/** The tries at issues of the repository `path`. Their commits are abbreviated, and their time is that of the pull request. */
+export function listDescribedTries(
   { body, createdAt, url }: { readonly body: string; readonly createdAt: number; readonly url: string },
   path: string,
-): readonly IssueAttempt[] {
+): readonly IssueTry[] {
   const text = splitDescription(body).generated.replaceAll('\r\n', '\n');
   const rows = [...readTableRows(text), ...readListRows(text)];
   return rows.map(({ commits, isClosed, mark, number, said }) => ({
