@@ -5,6 +5,7 @@ import { present } from '#base/values/present.ts';
 import { asData } from '#base/values/text.ts';
 import { readFollowUp } from '#domain/item/collect.ts';
 import type { ItemJson } from '#domain/item/item.ts';
+import { itemState, landsWithRun } from '#domain/item/item-state.ts';
 import type { AgentResult } from '#domain/task/evidence.ts';
 import type { PlanContext } from '#domain/task/planned.ts';
 import type { TaskRecord } from '#domain/task/task.ts';
@@ -76,11 +77,12 @@ ${OUTCOME_FIELDS} Leave "of" and "reason" out to keep those of a claim that you 
 export function exemptItemParagraphs(items: readonly ItemJson[]): readonly string[] {
   const paragraph = (text: string, some: readonly ItemJson[]): readonly string[] =>
     some.length === 0 ? [] : [`${text}\n${asData(some.map(({ id, title }) => ({ id, title })))}`];
-  const skipped = items.filter(({ delivery }) => delivery !== undefined && delivery !== 'landed');
+  const landed = items.filter((item) => itemState(item).delivery === 'landed');
+  const skipped = items.filter((item) => !landsWithRun(item) && !landed.includes(item));
   return [
     ...paragraph(
       'These items have landed already, and belong to the base. Give no verdict on them. If the change breaks one, that is a regression.',
-      items.filter(({ delivery }) => delivery === 'landed'),
+      landed,
     ),
     ...paragraph(
       'The result lands without these items. Give no verdict on them: that they are missing is no finding and no unbuilt part. Judge a criterion that is no item only for the other items, and find it met if it asks nothing of them. If another item fails because it needs one of these, begin its evidence with "Needs" and that id.',
@@ -88,7 +90,7 @@ export function exemptItemParagraphs(items: readonly ItemJson[]): readonly strin
     ),
     ...paragraph(
       'Work on these was merged and then taken out. Look for it in the diff. If the result still has a change that serves only one of them, report "the removal of ID" as an unbuilt part.',
-      skipped.filter(({ takenOutBy }) => takenOutBy !== undefined),
+      skipped.filter((item) => itemState(item).takenOutBy),
     ),
   ];
 }
