@@ -1,10 +1,10 @@
 /** The user's pending comments in a diff, and their editor. */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { draft, draftOf } from './drafts.ts';
 import { Verbatim } from './fold.tsx';
 import { visible } from './format.ts';
 import { editComment, focusedComment, lineOf, type PendingComment, saveComment } from './review-state.ts';
-import { draft, draftOf } from './state.ts';
 
 interface CommentsProps {
   readonly comments: readonly PendingComment[];

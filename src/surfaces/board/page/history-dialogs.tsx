@@ -5,24 +5,12 @@ import { lineCommentText } from '#views/line-comments.ts';
 import { requestName } from '#views/request-name.ts';
 import type { Destination, OpenedTask, RevertPreview, StartedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
+import { draft, draftOf } from './drafts.ts';
 import { visible } from './format.ts';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
 import { request, useFetch } from './requests.ts';
 import { removalOfUnsent, unsentComments } from './review-state.ts';
-import {
-  cards,
-  currentRun,
-  dialog,
-  draft,
-  draftOf,
-  nameOf,
-  notice,
-  open,
-  runName,
-  showRun,
-  showSuccess,
-  taskPath,
-} from './state.ts';
+import { cards, currentRun, dialog, nameOf, notice, open, runName, showRun, showSuccess, taskPath } from './state.ts';
 
 /** The buttons that open the dialogs. Their ids are the targets of keyboard shortcuts. */
 export function HistoryActions({ card, task }: { card: Card; task: OpenedTask | undefined }): JSX.Element {

@@ -4,10 +4,11 @@ import type { JSX } from 'preact';
 import { counted } from '#base/values/text.ts';
 import type { OpenedTask } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
+import { draft, draftOf } from './drafts.ts';
 import { clock, visible } from './format.ts';
 import { focusPanel } from './keys.ts';
 import { removalOfUnsent, unsentComments } from './review-state.ts';
-import { decide, draft, draftOf, now, pending, requestChanges, tell } from './state.ts';
+import { decide, now, pending, requestChanges, tell } from './state.ts';
 
 function labelsOf({ choices }: Card, comments: number): Record<'field' | 'button', string> {
   if (comments > 0)

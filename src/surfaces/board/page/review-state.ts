@@ -3,7 +3,8 @@ import { batch, effect, signal } from '@preact/signals';
 import type { LineComment } from '#views/line-comments.ts';
 import type { Changes } from '../task-wire.ts';
 import { type Anchor, locate, type Position } from './anchors.ts';
-import { draft, draftOf, runName } from './state.ts';
+import { draft, draftOf } from './drafts.ts';
+import { runName } from './state.ts';
 
 export interface PendingComment {
   readonly id: string;

@@ -1,6 +1,6 @@
 /** The state of the page and the user actions on it. Components read the signals and call the functions. */
 
-import { batch, computed, effect, signal } from '@preact/signals';
+import { batch, computed, signal } from '@preact/signals';
 import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { ReportRow } from '#views/report-row.ts';
 import type { Decision, Message, Review, Revision, ToldCard } from '../task-wire.ts';
@@ -458,24 +458,4 @@ export function showSuccess(text: string): void {
   setTimeout(() => {
     if (notice.value === message) notice.value = undefined;
   }, NOTICE_MS);
-}
-
-// ---- unsent drafts, by task: they survive a reload, and changes to the task while the user types
-
-const DRAFTS = 'drafts';
-
-const drafts = signal<ReadonlyMap<string, string>>(
-  new Map(JSON.parse(sessionStorage.getItem(DRAFTS) ?? '[]') as [string, string][]),
-);
-
-effect(() => sessionStorage.setItem(DRAFTS, JSON.stringify([...drafts.value])));
-
-export function draftOf(id: string): string {
-  return drafts.value.get(`${runName.value}/${id}`) ?? '';
-}
-
-export function draft(id: string, text: string): void {
-  const key = `${runName.value}/${id}`;
-  const others = [...drafts.value].filter(([other]) => other !== key);
-  drafts.value = new Map(text === '' ? others : [...others, [key, text]]);
 }
