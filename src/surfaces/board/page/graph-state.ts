@@ -1,14 +1,7 @@
-/** Whether the tasks are displayed in columns or as a graph, and the layout of that graph. */
-import { computed, effect, signal } from '@preact/signals';
+/** The layout of the graph of tasks. */
+import { computed } from '@preact/signals';
 import { columnsIn, excerptOf, type GraphTask, type Layout, layOut } from './graph-layout.ts';
 import { cards, columns, isNarrow, windowSize } from './state.ts';
-
-export type Display = 'columns' | 'graph';
-
-const STORED = 'display';
-
-export const display = signal<Display>(sessionStorage.getItem(STORED) === 'graph' ? 'graph' : 'columns');
-effect(() => sessionStorage.setItem(STORED, display.value));
 
 /** A larger graph can be neither read nor drawn quickly. */
 const MAX_NODES = 120;

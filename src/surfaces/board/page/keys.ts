@@ -1,8 +1,9 @@
 /** Keyboard shortcuts for navigation and task actions. */
 import type { Card, Choice, Column } from '../wire.ts';
+import { VIEWS, type View } from './address.ts';
 import { COLUMNS } from './arrange.ts';
 import { neighbourOf, type Point } from './graph-layout.ts';
-import { display, graph } from './graph-state.ts';
+import { graph } from './graph-state.ts';
 import { unsentComments } from './review-state.ts';
 import {
   cards,
@@ -11,6 +12,7 @@ import {
   currentColumn,
   decide,
   dialog,
+  display,
   filter,
   foot,
   open,
@@ -20,8 +22,7 @@ import {
   select,
   selected,
   setPaused,
-  VIEWS,
-  type View,
+  showDisplay,
 } from './state.ts';
 
 export const CHOICE_KEYS: Readonly<Record<Choice, string>> = {
@@ -84,7 +85,7 @@ const ACTIONS: Readonly<Record<string, () => void>> = {
   o: () => openDialog('plan'),
   s: () => openDialog('runs'),
   v: () => {
-    display.value = display.value === 'graph' ? 'columns' : 'graph';
+    showDisplay(display.value === 'graph' ? 'columns' : 'graph');
     if (opened.value === undefined) focusSelected();
   },
   p: () => void setPaused(foot.value?.paused === null),

@@ -7,7 +7,6 @@ import { Board } from './board.tsx';
 import { Dialogs } from './dialogs.tsx';
 import { clock, duration, membersText, visible } from './format.ts';
 import { Graph } from './graph.tsx';
-import { display } from './graph-state.ts';
 import { onKey } from './keys.ts';
 import { RunBanners, RunHead } from './run-head.tsx';
 import { OtherRuns, otherRuns } from './runs.tsx';
@@ -16,6 +15,7 @@ import {
   connection,
   counts,
   currentRun,
+  display,
   filter,
   follow,
   foot,
@@ -23,6 +23,7 @@ import {
   now,
   openDialog,
   readAddress,
+  showDisplay,
   takesTasks,
 } from './state.ts';
 import { TaskPanel } from './task-panel.tsx';
@@ -129,9 +130,7 @@ function Toolbar(): JSX.Element {
             key={id}
             aria-pressed={display.value === id}
             aria-keyshortcuts="v"
-            onClick={() => {
-              display.value = id;
-            }}
+            onClick={() => showDisplay(id)}
           >
             {name}
           </button>

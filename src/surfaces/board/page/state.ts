@@ -18,13 +18,10 @@ import type {
   RunAction,
   RunEntry,
 } from '../wire.ts';
+import { type Address, type Display, formatAddress, parseAddress, type View } from './address.ts';
 import { arrange, COLUMNS, type Columns, PRIORITIES } from './arrange.ts';
 import { hasToken, RequestError, request, storeToken, stream } from './requests.ts';
 import { shownVersion } from './shown-version.ts';
-
-/** The tabs of the panel, in order. */
-export const VIEWS = ['about', 'conversation', 'changes', 'evidence', 'output'] as const;
-export type View = (typeof VIEWS)[number];
 
 export type Connection =
   | { readonly state: 'connecting' }
@@ -85,7 +82,9 @@ export const counts = computed(() => {
 export const selected = signal<string | undefined>(undefined);
 export const currentColumn = signal<Column>('needs-you');
 /** The task in the panel. */
-export const opened = signal<{ readonly id: string; readonly view: View } | undefined>(undefined);
+export const opened = signal<Address['task']>(undefined);
+const chosenDisplay = signal<Address['display']>(undefined);
+export const display = computed((): Display => chosenDisplay.value ?? 'columns');
 export const dialog = signal<Dialog | undefined>(undefined);
 /** The result of the user's latest action. */
 export const notice = signal<Notice | undefined>(undefined);
@@ -127,27 +126,29 @@ export function taskPath(id: string, part = ''): string {
 }
 
 /** The run that the user selected; undefined to follow the default of the server. */
-let chosenRun = new URLSearchParams(location.search).get('run') ?? undefined;
+let chosenRun: Address['run'];
 /** Aborted to connect again for another run. */
 let listening = new AbortController();
 
-/** Displays another run, and stays with it. */
-export function showRun(name: string | undefined): void {
-  clearTimeout(addressTimer);
-  opened.value = undefined;
-  selected.value = undefined;
-  connectTo(name, '');
+/** Displays a run, and stays with it. Back returns to the run that it replaces. */
+export function showRun(name: string): void {
+  if (isLoaded.value) keepRun();
+  if (name === chosenRun) return;
+  goTo({ run: name, display: undefined, task: undefined });
+  pushAddress(null);
 }
 
-function connectTo(name: string | undefined, hash: string): void {
+/** Names the displayed run in the address, so that the page no longer follows the default of the server. */
+export function keepRun(): void {
+  connectTo(chosenRun ?? runName.value);
+  replaceAddress(null);
+}
+
+function connectTo(name: Address['run']): void {
+  if (name === chosenRun) return;
   chosenRun = name;
   queued.length = 0;
-  history.replaceState(null, '', `${pageAddress()}${hash}`);
   listening.abort();
-}
-
-function pageAddress(): string {
-  return chosenRun === undefined ? location.pathname : `${location.pathname}?run=${encodeURIComponent(chosenRun)}`;
 }
 
 // ---- server updates
@@ -173,7 +174,7 @@ function flush(): void {
   const switches = messages.some((message) => message.type === 'board' && message.foot.runId !== foot.value?.runId);
   // The run must not change under a user who is reading a task or filling in a dialog.
   if (switches && !isFirst && chosenRun === undefined && (opened.value ?? dialog.value) !== undefined) {
-    return connectTo(runName.value, location.hash);
+    return keepRun();
   }
   batch(() => {
     const before = cards.value.get(opened.value?.id ?? '');
@@ -211,7 +212,8 @@ export async function follow(): Promise<void> {
     if (error?.code === 'UNAUTHORIZED') break;
     if (error?.code === 'UNKNOWN_RUN' && chosenRun !== undefined) {
       notice.value = { text: error.message, kind: 'error' };
-      showRun(undefined);
+      goTo({ run: undefined, display: undefined, task: undefined });
+      replaceAddress(null);
     }
     if (listening.signal.aborted) continue;
     if (connection.value.state === 'open') failures = 0;
@@ -255,30 +257,44 @@ function pause(ms: number): Promise<void> {
   });
 }
 
-// ---- the URL fragment: `#TOKEN` in the link that the server prints, or `#/TASK/VIEW`
+// ---- the address
 
+/** `isOpened` marks an entry of the history that differs from the one before it only by its open task. */
+type HistoryState = { readonly isOpened: true } | null;
+
+/** Displays what the address names, at the start and after Back or Forward. */
 export function readAddress(): void {
-  const [, token = '', id = '', view = ''] = /^#?([^/]*)\/?([^/]*)\/?(.*)$/.exec(location.hash) ?? [];
-  if (token !== '') {
-    // Keep the token out of the address bar and the history.
-    storeToken(token);
-    history.replaceState(null, '', id === '' ? pageAddress() : `#/${id}/${view}`);
-    if (connection.value.state !== 'connecting') location.reload();
-  }
-  opened.value = id === '' ? undefined : { id: decoded(id), view: isView(view) ? view : 'about' };
-  if (opened.value !== undefined) selected.value = opened.value.id;
+  const { token, ...address } = parseAddress(location);
+  batch(() => {
+    // Until the other run has arrived, a dialog or the open task would act on this one.
+    if (address.run !== chosenRun) [foot.value, cards.value, dialog.value] = [undefined, new Map(), undefined];
+    goTo(address);
+  });
+  if (token === '') return;
+  // Keep the token out of the address bar and the history.
+  storeToken(token);
+  replaceAddress(null);
+  if (connection.value.state !== 'connecting') location.reload();
 }
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+function goTo({ display: shown, run, task }: Address): void {
+  clearTimeout(addressTimer);
+  if (task !== undefined || run !== chosenRun) selected.value = task?.id;
+  chosenDisplay.value = shown;
+  opened.value = task;
+  connectTo(run);
 }
 
-function isView(text: string): text is View {
-  return VIEWS.some((view) => view === text);
+function currentAddress(): string {
+  return location.pathname + formatAddress({ run: chosenRun, display: chosenDisplay.value, task: opened.value });
+}
+
+function pushAddress(state: HistoryState): void {
+  history.pushState(state, '', currentAddress());
+}
+
+function replaceAddress(state: HistoryState): void {
+  history.replaceState(state, '', currentAddress());
 }
 
 let addressTimer: ReturnType<typeof setTimeout> | undefined;
@@ -286,16 +302,16 @@ let addressTimer: ReturnType<typeof setTimeout> | undefined;
 /** Updates the URL after a delay, because browsers allow only a few hundred history updates per minute. */
 function scheduleAddressUpdate(): void {
   clearTimeout(addressTimer);
-  addressTimer = setTimeout(() => {
-    if (opened.value !== undefined) history.replaceState(history.state, '', addressOf(opened.value));
-  }, 200);
-}
-
-function addressOf({ id, view }: { readonly id: string; readonly view: View }): string {
-  return `${pageAddress()}#/${encodeURIComponent(id)}/${view}`;
+  addressTimer = setTimeout(() => replaceAddress(history.state), 200);
 }
 
 // ---- navigation
+
+export function showDisplay(shown: Display): void {
+  if (shown === display.value) return;
+  chosenDisplay.value = shown;
+  pushAddress(null);
+}
 
 export function select({ column, id }: Card): void {
   batch(() => {
@@ -312,7 +328,7 @@ export function open(id: string, view: View = opened.value?.view ?? defaultView(
   selected.value = id;
   if (wasOpen) scheduleAddressUpdate();
   // Push a history entry, so that the Back button closes the panel.
-  else history.pushState({ isOpened: true }, '', addressOf({ id, view }));
+  else pushAddress({ isOpened: true });
 }
 
 function defaultView(card: Card | undefined): View {
@@ -330,8 +346,8 @@ export function openDialog(kind: 'add' | 'keys' | 'plan' | 'runs'): void {
 export function close(): void {
   clearTimeout(addressTimer);
   opened.value = undefined;
-  if ((history.state as { isOpened?: boolean } | null)?.isOpened === true) history.back();
-  else history.replaceState(null, '', pageAddress());
+  if ((history.state as HistoryState)?.isOpened) history.back();
+  else replaceAddress(null);
 }
 
 // ---- actions

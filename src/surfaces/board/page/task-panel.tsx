@@ -4,6 +4,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { OpenedTask } from '../task-wire.ts';
 import type { Card, Priority } from '../wire.ts';
+import { VIEWS, type View } from './address.ts';
 import { PRIORITIES } from './arrange.ts';
 import { APPROVAL_EFFECT, Decisions, Facts } from './card.tsx';
 import { ChangesView } from './changes.tsx';
@@ -19,20 +20,7 @@ import { Messages, Reply } from './messages.tsx';
 import { OutputView } from './output.tsx';
 import { type FetchState, useFetch } from './requests.ts';
 import { useShownVersion } from './shown-version.ts';
-import {
-  cards,
-  close,
-  hasPriority,
-  isLoaded,
-  now,
-  open,
-  opened,
-  revise,
-  runName,
-  taskPath,
-  VIEWS,
-  type View,
-} from './state.ts';
+import { cards, close, hasPriority, isLoaded, now, open, opened, revise, runName, taskPath } from './state.ts';
 
 const VIEW_NAMES: Readonly<Record<View, string>> = {
   about: 'Task',
