@@ -1,5 +1,6 @@
 /** What the surfaces say about the items of a backlog. Users and agents wrote the texts, so each surface escapes them. */
 
+import { formatIssueUrl } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { oneLine } from '#base/values/text.ts';
 import { type Finding, isGap } from '#domain/findings/finding.ts';
@@ -90,7 +91,20 @@ export function listItemRows({
       ...(needsUser && { needsUser }),
       isUrgent: needsUser || isRejected || hasGap || titled.includes(reported),
       ...(notes.length > 0 && { notes }),
+      ...describeDetails(reported),
     };
+  });
+}
+
+/** The fields of an item's row that a page shows apart from its notes, or links to. */
+function describeDetails({ findings, item, wait }: ReportedItem): Partial<ReportRow> {
+  const awaited = wait?.task === undefined ? [] : [bareId(wait.task.id)];
+  return present({
+    issueUrl: formatIssueUrl(item.source),
+    pullRequest: item.pullRequest,
+    waitReason: wait?.reason,
+    findingCount: findings.length || undefined,
+    tasks: ownState(item).is === 'continued' ? undefined : [...new Set([...awaited, ...item.tasks])],
   });
 }
 

@@ -22,6 +22,15 @@ export interface ReportRow {
   readonly needsUser?: true;
   /** The commits of such an item, and the run of their tasks. */
   readonly commits?: { readonly run: string; readonly list: readonly ItemCommit[] };
+  /** The address of the issue for which such an item stands, and that of its own pull request. */
+  readonly issueUrl?: string;
+  readonly pullRequest?: string;
+  /** Why such an item waits for a task or for more budget. */
+  readonly waitReason?: string;
+  /** The number of its open findings, which `notes` lists. */
+  readonly findingCount?: number;
+  /** The bare ids of the task for which it waits, and of its own. Absent if a later run has taken it over. */
+  readonly tasks?: readonly string[];
   /** The kind and severity of a finding. */
   readonly rating?: string;
   readonly evidence?: string;

@@ -18,6 +18,12 @@ export function parseIssueSource(source: string | null | undefined): IssueName |
   return number === undefined ? undefined : { path, repository, number };
 }
 
+/** The address of the web page of an issue. Undefined if `source` names none. */
+export function formatIssueUrl(source: string | undefined): string | undefined {
+  const issue = parseIssueSource(source);
+  return issue && `https://${issue.path === issue.repository ? 'github.com/' : ''}${issue.path}/issues/${issue.number}`;
+}
+
 /** The sources of those tasks or items that stand for an issue. */
 export function listIssueSources(work: readonly { readonly source?: string | null }[]): readonly string[] {
   return work.flatMap(({ source }) => (source && parseIssueSource(source) ? source : []));

@@ -3,6 +3,7 @@
 import { present } from '#base/values/present.ts';
 import { oneLine, shortened } from '#base/values/text.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { hasOpenTasks } from '#domain/task/task.ts';
 import { isFollowable } from '#runs/read/following.ts';
@@ -54,6 +55,7 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
   const branch = isResultEmpty(run) ? null : run.branch;
   const whole = wholeCostOf(run);
   const work = workCountsOf(run);
+  const items = run.goal?.items;
   return {
     ...{ id, state, into, branch, result, createdAt, endedAt, ...costOf(usage) },
     ...(hasExtras(whole) && {
@@ -73,6 +75,8 @@ export function entryOf(run: RunJson, goal: string | undefined, title?: string |
     needsReview: hasEnded(state) ? 0 : counts.parked + counts.failed,
     total: Object.values(work).reduce((sum, count) => sum + count, 0),
     completed: work.completed,
+    ...(items && { issues: { done: items.filter((item) => hasState(item, 'done')).length, total: items.length } }),
+    ...present({ itemPullRequests: run.pulls?.filter(({ url }) => url !== undefined).length }),
     actions: actionsOf(run),
   };
 }

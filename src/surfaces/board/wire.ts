@@ -151,6 +151,10 @@ export interface RunEntry extends Cost {
   /** The number of its tasks, and of the completed ones, without those of the tester and the planner. */
   readonly total: number;
   readonly completed: number;
+  /** The number of the items of a backlog, and of the done ones. Absent for any other run. */
+  readonly issues?: { readonly done: number; readonly total: number };
+  /** Present if its items have pull requests of their own: the number of those that were opened. */
+  readonly itemPullRequests?: number;
   /** The result branch, which is deleted once it has landed; null for the default run, without worktrees or without changes. */
   readonly branch: string | null;
   /** The outcome of the latest attempt to land; null if there was none. `pullRequest` is a URL. */

@@ -1,3 +1,4 @@
+import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { launchChromium } from '../../support/board/chromium.ts';
@@ -35,4 +36,16 @@ export function useBrowser(): (url: string, options?: BrowserContextOptions) => 
     await page.goto(url);
     return page;
   };
+}
+
+/** The page breaks no rule of accessibility, is no wider than the window, and has made no picture of a text. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(axe.source);
+  const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults;
+  expect(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
+  const overflowing = await page
+    .locator('body, dialog, .head, .run-head, .toolbar, .switch, .run-list, .welcome, .issues')
+    .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.className));
+  expect(overflowing).toEqual([]);
+  expect(await page.locator('img').count()).toBe(0);
 }

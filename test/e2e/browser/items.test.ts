@@ -11,7 +11,6 @@ test('the row of an item opens the diff of its commit, which has its repair', as
   await run();
   const board = await startBoard(project, [], { cwd: repository.top });
   const page = await open(board.link);
-  await page.getByRole('region', { name: 'Summary' }).getByText('issues are done').waitFor();
   await page.getByRole('button', { name: 'Diff of item-2' }).click();
   const dialog = page.getByRole('dialog', { name: 'item-2: Wish 2' });
   await dialog.getByRole('region', { name: 'item-2.fix' }).waitFor();

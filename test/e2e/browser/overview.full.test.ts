@@ -1,11 +1,10 @@
-import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadPage } from '#surfaces/board/page-files.ts';
 import type { Card, Foot, MergeQueue, RunEntry } from '#surfaces/board/wire.ts';
 import { card, FOOT, runEntry, startScriptedServer } from '../../support/board/scripted-server.ts';
 import { STATUS } from '../../support/forge/readings.ts';
-import { useBrowser } from './browser.ts';
+import { expectAccessible, useBrowser } from './browser.ts';
 
 const open = useBrowser();
 
@@ -46,17 +45,6 @@ async function serve(cards: readonly Card[], foot: Foot) {
 }
 
 const focused = (page: Page) => page.evaluate('document.activeElement?.id ?? ""');
-
-async function expectAccessible(page: Page): Promise<void> {
-  await page.evaluate(axe.source);
-  const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults;
-  expect(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
-  const overflowing = await page
-    .locator('body, dialog, .head, .run-head, .toolbar, .switch, .run-list, .welcome')
-    .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.className));
-  expect(overflowing).toEqual([]);
-  expect(await page.locator('img').count()).toBe(0);
-}
 
 test('the page is smaller than 165 KB, and the highlighter that a diff loads than 200 KB with all languages', () => {
   const sizes = { page: 0, highlighter: 0 };

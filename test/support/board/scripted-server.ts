@@ -139,11 +139,13 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
     return put({ ...known, ...AFTER[(body as Decision).choice], since: Date.now(), endedAt: Date.now() });
   };
 
-  const get = (url: URL, response: ServerResponse): object | undefined => {
+  const get = (url: URL, response: ServerResponse, run: string | undefined): object | undefined => {
     const [, , kind] = url.pathname.split('/');
     if (kind === 'task-defaults') return { workspace: 'shared', setup: null, verify: null };
     if (kind === 'board') {
-      response.write(`${JSON.stringify({ type: 'board', cards: [...all.values()], foot })}\n`);
+      const named = foot.runs.find(({ id }) => id === run && id !== foot.runId);
+      const shown = named === undefined ? foot : { ...foot, runId: named.id, goal: undefined };
+      response.write(`${JSON.stringify({ type: 'board', cards: [...all.values()], foot: shown })}\n`);
       boards.add(response.on('close', () => boards.delete(response)));
       return undefined;
     }
@@ -185,8 +187,9 @@ export async function startScriptedServer(cards: readonly Card[], rests: Readonl
     const body = request.method === 'POST' ? (JSON.parse(await text(request)) as object) : undefined;
     if (body !== undefined) asked.push({ path: url.pathname, body });
     // The script has the same tasks in every run.
+    const [, , , run] = url.pathname.split('/');
     url.pathname = url.pathname.replace(/^\/api\/runs\/[^/]+/, '/api');
-    const result = body === undefined ? get(url, response) : post(url.pathname, body);
+    const result = body === undefined ? get(url, response, run) : post(url.pathname, body);
     if (result === undefined) return;
     response.writeHead('error' in result ? 409 : 200).end(JSON.stringify(result));
   };

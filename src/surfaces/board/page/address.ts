@@ -3,8 +3,8 @@
  * prints has its token at the start of the fragment. This module does not depend on the DOM.
  */
 
-/** How a run is displayed. */
-const DISPLAYS = ['columns', 'graph'] as const;
+/** How a run is displayed: the issues of a backlog, or the tasks in one of two ways. */
+const DISPLAYS = ['issues', 'columns', 'graph'] as const;
 export type Display = (typeof DISPLAYS)[number];
 
 /** The tabs of the panel, in order. */

@@ -29,14 +29,20 @@ export function arrange(
   const placeOf = ({ id, phase }: Card): number =>
     phase === 'queued-for-merge' ? (places.get(id) ?? Number.MAX_SAFE_INTEGER) : 0;
   const order = { ...ORDER, merging: (a: Card, b: Card) => placeOf(a) - placeOf(b) || oldestFirst(a, b) };
-  const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
+  const matches = matcherOf(filter);
   const columns: Record<Column, Card[]> = { 'needs-you': [], ready: [], 'at-work': [], merging: [], done: [] };
-  for (const card of cards) if (words.every((word) => textOf(card).includes(word))) columns[card.column].push(card);
+  for (const card of cards) if (filter === '' || matches(textOf(card))) columns[card.column].push(card);
   const arranged = COLUMNS.map(({ id }) => {
     const [list, previous] = [columns[id].sort(order[id]), before?.[id]];
     return [id, previous?.length === list.length && previous.every((card, at) => card === list[at]) ? previous : list];
   });
   return Object.fromEntries(arranged) as Columns;
+}
+
+/** Returns a test of whether a text in lower case has all words of `filter`. */
+export function matcherOf(filter: string): (text: string) => boolean {
+  const words = filter.toLowerCase().split(/\s+/);
+  return (text) => words.every((word) => text.includes(word));
 }
 
 const texts = new WeakMap<Card, string>();

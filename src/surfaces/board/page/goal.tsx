@@ -1,11 +1,9 @@
 /** Criteria, assumptions and findings, as a plan, a run and a task show them. */
 import type { JSX } from 'preact';
-import { formatCommits } from '#views/item-report.ts';
 import type { ReportList } from '#views/report.ts';
 import { markOf, type ReportRow } from '#views/report-row.ts';
 import { Fold, Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
-import { dialog } from './state.ts';
 import { StatusLabel } from './status-label.tsx';
 
 export function GoalList({ heading, isFolded, items: rows }: Omit<ReportList, 'key'>): JSX.Element | null {
@@ -36,20 +34,12 @@ export function GoalList({ heading, isFolded, items: rows }: Omit<ReportList, 'k
 }
 
 function Row(row: ReportRow): JSX.Element {
-  const { commits, evidence, label, notes = [], provenance, rating, text } = row;
-  const showDiff = (): void => {
-    dialog.value = { kind: 'item', item: row };
-  };
+  const { evidence, label, notes = [], provenance, rating, text } = row;
   const mark = rating === undefined && markOf(row);
   return (
     <>
       {mark && <StatusLabel status={{ kind: mark.tone, label: capitalized(mark.label) }} />}{' '}
-      {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />{' '}
-      {commits && (
-        <button type="button" class="link" aria-label={visible(`Diff of ${label}`)} onClick={showDiff}>
-          {formatCommits(commits.list)}
-        </button>
-      )}
+      {label && <bdi class="hint">{visible(label)}:</bdi>} <Prose text={text} />
       {evidence && (
         <blockquote class="quoted hint">
           <Prose text={evidence} />

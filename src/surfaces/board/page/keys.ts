@@ -4,6 +4,7 @@ import { VIEWS, type View } from './address.ts';
 import { COLUMNS } from './arrange.ts';
 import { neighbourOf, type Point } from './graph-layout.ts';
 import { graph } from './graph-state.ts';
+import { selectedIssue, shownIssues } from './issue-state.ts';
 import { unsentComments } from './review-state.ts';
 import {
   cards,
@@ -38,9 +39,9 @@ export const DROP_KEY = 'd';
 
 /** The entries of the help dialog that `?` opens. */
 export const HELP: readonly { readonly keys: readonly string[]; readonly description: string }[] = [
-  { keys: ['j', 'k'], description: 'next or previous task (also arrow keys)' },
+  { keys: ['j', 'k'], description: 'next or previous task or issue (also arrow keys)' },
   { keys: ['h', 'l'], description: 'previous or next column (also arrow keys)' },
-  { keys: ['Enter'], description: 'open the task' },
+  { keys: ['Enter'], description: 'open the task, or the evidence of the issue' },
   { keys: ['Esc'], description: 'close the panel or dialog' },
   { keys: ['1–5'], description: 'show a tab of the open task' },
   { keys: ['a'], description: 'approve' },
@@ -51,7 +52,7 @@ export const HELP: readonly { readonly keys: readonly string[]; readonly descrip
   { keys: ['f'], description: 'follow up on the open task' },
   { keys: ['u'], description: 'revert the open task' },
   { keys: ['+', '-'], description: 'raise or lower the priority' },
-  { keys: ['v'], description: 'switch between columns and graph' },
+  { keys: ['v'], description: 'switch between issues, columns and graph' },
   { keys: ['s'], description: 'list the runs' },
   { keys: ['t'], description: 'add a task' },
   { keys: ['o'], description: 'plan a goal' },
@@ -59,6 +60,9 @@ export const HELP: readonly { readonly keys: readonly string[]; readonly descrip
   { keys: ['/'], description: 'filter tasks' },
   { keys: ['?'], description: 'show keyboard shortcuts' },
 ];
+
+/** A run that is no backlog displays its columns in place of issues. */
+const NEXT_DISPLAYS = { issues: 'columns', columns: 'graph', graph: 'issues' } as const;
 
 const ACTIONS: Readonly<Record<string, () => void>> = {
   j: () => move(1),
@@ -85,7 +89,7 @@ const ACTIONS: Readonly<Record<string, () => void>> = {
   o: () => openDialog('plan'),
   s: () => openDialog('runs'),
   v: () => {
-    showDisplay(display.value === 'graph' ? 'columns' : 'graph');
+    showDisplay(NEXT_DISPLAYS[display.value]);
     if (opened.value === undefined) focusSelected();
   },
   p: () => void setPaused(foot.value?.paused === null),
@@ -199,9 +203,17 @@ let lastRow = 0;
 
 function move(by: number): void {
   if (display.value === 'graph') return moveInGraph({ x: 0, y: by });
+  if (display.value === 'issues' && opened.value === undefined) return moveInIssues(by);
   const list = columns.value[currentColumn.value];
   const at = list.findIndex(({ id }) => id === selected.value);
   selectRow(list, at < 0 ? lastRow : at + by);
+}
+
+function moveInIssues(by: number): void {
+  const rows = shownIssues.value;
+  const at = rows.findIndex(({ label }) => label === selectedIssue.value);
+  selectedIssue.value = rows[Math.max(0, Math.min(rows.length - 1, at + by))]?.label;
+  selectedElement()?.focus();
 }
 
 /** An infinite distance leads to the first or last task. */
@@ -215,6 +227,7 @@ function moveInGraph(direction: Point): void {
 
 function moveColumn(by: number): void {
   if (display.value === 'graph') return moveInGraph({ x: by, y: 0 });
+  if (display.value === 'issues') return;
   const all = COLUMNS.map(({ id }) => id);
   let at = all.indexOf(currentColumn.value) + by;
   while (all[at] !== undefined && columns.value[all[at] as Column].length === 0) at += by;
@@ -224,7 +237,7 @@ function moveColumn(by: number): void {
 
 /** The row of `column` that is level with the selected task, or the first row if the column is hidden. */
 function rowBeside(column: Column): number {
-  const from = cardElement()?.getBoundingClientRect();
+  const from = selectedElement()?.getBoundingClientRect();
   const rows = [...document.querySelectorAll<HTMLElement>(`#list-${column} li`)];
   if (from === undefined || rows[0]?.offsetParent === null) return 0;
   const middle = from.top + from.height / 2;
@@ -249,11 +262,13 @@ export function focusPanel(): void {
 }
 
 export function focusSelected(): void {
-  afterRender(() => cardElement()?.focus({ preventScroll: true }));
+  afterRender(() => selectedElement()?.focus({ preventScroll: true }));
 }
 
-function cardElement(): HTMLElement | null {
-  return document.getElementById(`card-${selected.value}`);
+function selectedElement(): HTMLElement | null {
+  return document.getElementById(
+    display.value === 'issues' ? `issue-${selectedIssue.value}` : `card-${selected.value}`,
+  );
 }
 
 function afterRender(act: () => void): void {

@@ -1,12 +1,16 @@
 import { computed, effect, signal } from '@preact/signals';
 import { type JSX, render } from 'preact';
+import { counted } from '#base/values/text.ts';
 import { holdText } from '#views/hold-text.ts';
 import type { Foot } from '../wire.ts';
 import { preventAccidents } from './accidents.ts';
+import type { Display } from './address.ts';
 import { Board } from './board.tsx';
 import { Dialogs } from './dialogs.tsx';
 import { clock, duration, membersText, visible } from './format.ts';
 import { Graph } from './graph.tsx';
+import { waitingIssueCount } from './issue-state.ts';
+import { Issues } from './issues.tsx';
 import { onKey } from './keys.ts';
 import { RunBanners, RunHead } from './run-head.tsx';
 import { OtherRuns, otherRuns } from './runs.tsx';
@@ -19,6 +23,7 @@ import {
   filter,
   follow,
   foot,
+  isBacklog,
   notice,
   now,
   openDialog,
@@ -35,6 +40,7 @@ import './cards.css';
 import './graph.css';
 import './panel.css';
 import './conversation.css';
+import './issues.css';
 import './changes.css';
 import './dialogs.css';
 import './plan.css';
@@ -42,7 +48,10 @@ import './plan.css';
 /** True in a project without tasks, unless it displays a run. */
 const isEmpty = computed(() => foot.value?.runId === null && cards.value.size === 0);
 
+const CONTENTS: Readonly<Record<Display, () => JSX.Element>> = { issues: Issues, columns: Board, graph: Graph };
+
 function App(): JSX.Element {
+  const Content = CONTENTS[display.value];
   if (connection.value.state === 'refused') return <NoLink />;
   return (
     <>
@@ -56,7 +65,7 @@ function App(): JSX.Element {
         ) : (
           <div class="tasks">
             <Toolbar />
-            {display.value === 'graph' ? <Graph /> : <Board />}
+            <Content />
           </div>
         )}
         <TaskPanel />
@@ -115,16 +124,25 @@ function Header(): JSX.Element {
   );
 }
 
-const DISPLAYS = [
+const TASK_DISPLAYS = [
   ['columns', 'Columns'],
   ['graph', 'Graph'],
 ] as const;
 
+const BACKLOG_DISPLAYS = [
+  ['issues', 'Issues'],
+  ['columns', 'Tasks'],
+  ['graph', 'Graph'],
+] as const;
+
 function Toolbar(): JSX.Element {
+  // A task can need review although no issue waits for it.
+  const toReview = counts.value['needs-you'];
+  const purpose = display.value === 'issues' ? 'Filter issues' : 'Filter tasks';
   return (
     <div class="toolbar">
       <div class="displays">
-        {DISPLAYS.map(([id, name]) => (
+        {(isBacklog.value ? BACKLOG_DISPLAYS : TASK_DISPLAYS).map(([id, name]) => (
           <button
             type="button"
             key={id}
@@ -133,14 +151,20 @@ function Toolbar(): JSX.Element {
             onClick={() => showDisplay(id)}
           >
             {name}
+            {id === 'columns' && isBacklog.value && toReview > 0 && (
+              <span class="count">
+                {toReview}
+                <span class="unseen"> to review</span>
+              </span>
+            )}
           </button>
         ))}
       </div>
       <input
         id="filter"
         type="search"
-        placeholder="Filter tasks"
-        aria-label="Filter tasks"
+        placeholder={purpose}
+        aria-label={purpose}
         aria-keyshortcuts="/"
         autocomplete="off"
         spellcheck={false}
@@ -187,7 +211,7 @@ function Footer(): JSX.Element {
     <footer>
       {connection.value.state === 'lost' && <Disconnected since={connection.value.since} />}
       {line !== undefined && state !== 'lost' && <SwarmState line={line} />}
-      {/* Announces the number of tasks that need review to screen readers when it increases. */}
+      {/* Announces the number of issues or tasks that need review to screen readers when it increases. */}
       <span class="unseen" role="status">
         {announcement}
       </span>
@@ -233,16 +257,21 @@ const announcement = signal('');
 let previousCount = 0;
 let announceTimer: ReturnType<typeof setTimeout> | undefined;
 
-/** Shows the number of tasks of all runs that need review in the tab, where it is visible from other tabs. */
+/**
+ * Shows in the tab, where it is visible from other tabs, how much needs the user: the issues of the displayed backlog, or
+ * else the tasks of the displayed run, and the tasks of the other runs.
+ */
 effect(() => {
-  const waiting = counts.value['needs-you'] + otherRuns.value.reduce((sum, { needsReview }) => sum + needsReview, 0);
+  const issues = waitingIssueCount.value;
+  const waiting = otherRuns.value.reduce((sum, run) => sum + run.needsReview, issues || counts.value['needs-you']);
   const name = visible(foot.value?.swarm ?? 'raft-manager');
   document.title = waiting === 0 ? name : `(${waiting}) ${name}`;
   document.querySelector('link[rel=icon]')?.setAttribute('href', waiting === 0 ? '/icon.svg' : '/icon-needs-you.svg');
   clearTimeout(announceTimer);
   if (waiting > previousCount) {
     announceTimer = setTimeout(() => {
-      announcement.value = `${waiting} ${waiting === 1 ? 'task needs' : 'tasks need'} review`;
+      const [count, noun] = issues > 0 ? [issues, 'issue'] : [waiting, 'task'];
+      announcement.value = `${counted(count, noun)} ${count === 1 ? 'needs' : 'need'} review`;
     }, ANNOUNCE_DELAY_MS);
   }
   previousCount = waiting;

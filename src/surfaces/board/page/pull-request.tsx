@@ -1,10 +1,11 @@
-/** The checks and comments of the pull request that a run follows. */
-import type { JSX } from 'preact';
+/** The link to a pull request, and the checks and comments of the one that a run follows. */
+import type { ComponentChildren, JSX } from 'preact';
 import type { CheckState, CommentState, FollowItems, FollowStatus } from '#domain/run/follow.ts';
 import { followNeedsUser, followSummary, ITEM_TEXTS, itemCountsText } from '#views/follow.ts';
+import { isMergeRequest } from '#views/request-name.ts';
 import { Fold } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
-import { opened } from './state.ts';
+import { hasRoom } from './state.ts';
 import type { StatusKind } from './status.ts';
 import { StatusLabel } from './status-label.tsx';
 
@@ -26,8 +27,7 @@ const KINDS: Readonly<Record<CheckState | CommentState, StatusKind>> = {
 };
 
 export function FollowedPullRequest({ status }: { status: FollowStatus }): JSX.Element {
-  // An open task needs the height.
-  const isOpen = opened.value === undefined;
+  const isOpen = hasRoom.value;
   return (
     <Fold
       key={isOpen}
@@ -54,16 +54,36 @@ function Items({ heading, items }: { heading: string } & FollowItems<CheckState 
         {items.map(({ name, state, url }, index) => (
           <li key={index}>
             <StatusLabel status={{ kind: KINDS[state], label: capitalized(ITEM_TEXTS[state]) }} />{' '}
-            {/^https?:\/\//.test(url) ? (
-              <a href={url} target="_blank" rel="noopener noreferrer">
-                <bdi>{visible(name)}</bdi>
-              </a>
-            ) : (
-              <bdi>{visible(name)}</bdi>
-            )}
+            <WebLink url={url}>{visible(name)}</WebLink>
           </li>
         ))}
       </ul>
     </section>
   );
+}
+
+export function PullRequestLink({ url }: { url: string }): JSX.Element {
+  const [name, sign] = isMergeRequest(url) ? ['Merge request', '!'] : ['Pull request', '#'];
+  const number = /\/(\d+)$/.exec(url)?.[0].replace('/', sign);
+  if (!isWebUrl(url)) return <span>{visible(url)}</span>;
+  return (
+    <WebLink url={url}>
+      {number ? <span class="request-kind">{name} </span> : name}
+      {number}
+    </WebLink>
+  );
+}
+
+/** The URL comes from the forge, and is a link only if it is that of a web page. */
+export function WebLink({ children, url = '' }: { url: string | undefined; children: ComponentChildren }): JSX.Element {
+  if (!isWebUrl(url)) return <bdi>{children}</bdi>;
+  return (
+    <a href={url} title={visible(url)} target="_blank" rel="noopener noreferrer">
+      <bdi>{children}</bdi>
+    </a>
+  );
+}
+
+function isWebUrl(url: string): boolean {
+  return /^https?:\/\//.test(url);
 }

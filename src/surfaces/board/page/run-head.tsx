@@ -2,15 +2,16 @@
 
 import { computed } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import { isMergeRequest } from '#views/request-name.ts';
+import { counted } from '#base/values/text.ts';
 import { type RunTiming, timingLines } from '#views/timing.ts';
 import type { Budget, RunEntry } from '../wire.ts';
 import { arrange } from './arrange.ts';
 import { Fold, Verbatim } from './fold.tsx';
 import { amount, capitalized, clock, cost, dollars, duration, visible } from './format.ts';
 import { GoalList } from './goal.tsx';
+import { listsIssues, waitingIssueCount } from './issue-state.ts';
 import { focusPanel } from './keys.ts';
-import { FollowedPullRequest } from './pull-request.tsx';
+import { FollowedPullRequest, PullRequestLink } from './pull-request.tsx';
 import { useFetch } from './requests.ts';
 import { dialogTexts } from './run-dialog.tsx';
 import {
@@ -19,10 +20,11 @@ import {
   currentRun,
   dialog,
   foot,
+  hasRoom,
+  isBacklog,
   nameOf,
   now,
   open,
-  opened,
   type RunChoice,
   select,
   setPaused,
@@ -37,7 +39,13 @@ export function RunHead(): JSX.Element | null {
   const name = visible(run.title ?? run.id ?? 'Default run');
   const isPaused = ended === null && paused !== null;
   return (
-    <section class="run-head" aria-label="Run" data-run={nameOf(run.id)} data-state={run.state}>
+    <section
+      class="run-head"
+      aria-label="Run"
+      data-run={nameOf(run.id)}
+      data-state={run.state}
+      data-backlog={isBacklog.value}
+    >
       <div class="run-name">
         <h2 dir="auto" title={name}>
           {name}
@@ -50,7 +58,7 @@ export function RunHead(): JSX.Element | null {
       </div>
       <Actions run={run} isPaused={isPaused} />
       <dl>
-        <Progress />
+        {run.issues === undefined ? <TaskProgress /> : <IssueProgress {...run.issues} />}
         <Spending budget={budget} />
         <TotalCost run={run} />
         <Result run={run} />
@@ -72,17 +80,15 @@ export function RunHead(): JSX.Element | null {
   );
 }
 
-/** The closing message, with the items in place of its table. */
+/** The closing message of a backlog. While it is closed, its headings show whether it has risks. */
 function Message(): JSX.Element | null {
-  const { message, sections = [] } = foot.value?.goal ?? {};
+  const message = foot.value?.goal?.message;
   if (message === undefined) return null;
-  // An open task needs the height.
-  const isOpen = opened.value === undefined;
   return (
-    <Fold key={isOpen} name="Summary" isOpen={isOpen}>
+    <Fold name="Summary" detail={message.flatMap(({ heading }) => heading || []).join(' · ')}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
       <section class="goal" aria-label="Summary" tabIndex={0}>
-        {[...message, ...sections.filter(({ key }) => key === 'items')].map((list, at) => (
+        {message.map((list, at) => (
           <GoalList {...list} key={list.heading || at} />
         ))}
       </section>
@@ -91,21 +97,21 @@ function Message(): JSX.Element | null {
 }
 
 function Goal({ run }: { run: RunEntry }): JSX.Element | null {
-  const { headline, message, sections: all = [], text } = foot.value?.goal ?? {};
-  const sections = all.filter(({ key }) => message === undefined || key !== 'items');
-  if (sections.length === 0) return null;
+  const { headline, sections: all = [], text } = foot.value?.goal ?? {};
+  const sections = all.filter((section) => !listsIssues(section));
+  if (all.length === 0) return null;
   const sizes = sections.flatMap(({ heading, isFolded, items: rows, key }) =>
     isFolded || key === 'evidence' ? [] : `${heading}: ${rows.length}`,
   );
-  const name = capitalized(headline ?? 'report');
+  // The progress of a backlog already leads with its count.
+  const [name = 'report', ...details] = isBacklog.value ? ['report', headline, ...sizes] : [headline, ...sizes];
   const hasNews = headline !== undefined || sections.some(({ items: rows }) => rows.some(({ rating }) => rating));
-  // An open task needs the height.
-  const isOpen = hasNews && message === undefined && opened.value === undefined;
+  const isOpen = hasNews && hasRoom.value;
   return (
     <Fold
       key={isOpen}
-      name={name}
-      detail={sizes.join(' · ')}
+      name={capitalized(name)}
+      detail={details.join(' · ')}
       isOpen={isOpen}
       isError={run.goalStatus === 'unmet' && !run.hasOnlyOpenItems}
     >
@@ -213,7 +219,18 @@ const tally = computed(() => {
   return found;
 });
 
-function Progress(): JSX.Element {
+function IssueProgress({ done, total }: NonNullable<RunEntry['issues']>): JSX.Element {
+  const waiting = waitingIssueCount.value;
+  return (
+    <Figure name="Progress">
+      <b>{done}</b> of {counted(total, 'issue')} done
+      {waiting > 0 && `, ${waiting} ${waiting === 1 ? 'needs' : 'need'} you`}
+      <Bar shares={[['done', done / total]]} />
+    </Figure>
+  );
+}
+
+function TaskProgress(): JSX.Element {
   const total = cards.value.size;
   const count = (kind: StatusKind): number => tally.value.get(kind) ?? 0;
   return (
@@ -264,7 +281,7 @@ function Spending({ budget }: { budget: Budget }): JSX.Element {
   );
 }
 
-function Result({ run: { branch, into, result, state } }: { run: RunEntry }): JSX.Element | null {
+function Result({ run: { branch, into, itemPullRequests = 0, result, state } }: { run: RunEntry }): JSX.Element | null {
   if (branch === null) return null;
   const { into: landed = null, pullRequest = null } = result ?? {};
   const isOver = state === 'finished' || state === 'cancelled';
@@ -275,22 +292,15 @@ function Result({ run: { branch, into, result, state } }: { run: RunEntry }): JS
       ) : (
         <StatusLabel status={{ kind: 'done', label: `Landed on ${visible(landed)}` }} />
       )}{' '}
-      {pullRequest !== null && <PullRequest url={pullRequest} />}
+      {itemPullRequests > 1 ? (
+        <span class="hint">{itemPullRequests} pull requests</span>
+      ) : (
+        pullRequest !== null && <PullRequestLink url={pullRequest} />
+      )}
       {(landed ?? pullRequest) === null && (
         <span class="hint">{into === null || isOver ? 'not landed' : `lands on ${visible(into)}`}</span>
       )}
     </Figure>
-  );
-}
-
-/** The URL comes from the forge, and is a link only if it is that of a web page. */
-function PullRequest({ url }: { url: string }): JSX.Element {
-  if (!/^https?:\/\//.test(url)) return <span>{visible(url)}</span>;
-  const [name, sign] = isMergeRequest(url) ? ['Merge request', '!'] : ['Pull request', '#'];
-  return (
-    <a href={url} title={visible(url)} target="_blank" rel="noopener noreferrer">
-      {name} {/\/(\d+)$/.exec(url)?.[0].replace('/', sign)}
-    </a>
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { computed } from '@preact/signals';
 import type { JSX } from 'preact';
+import { counted } from '#base/values/text.ts';
 import { followStateText } from '#views/follow.ts';
 import { requestName } from '#views/request-name.ts';
 import type { RunEntry } from '../wire.ts';
@@ -28,7 +29,8 @@ export function RunList(): JSX.Element {
 }
 
 function RunRow({ run }: { run: RunEntry }): JSX.Element {
-  const { completed, createdAt, id, title, total } = run;
+  const { createdAt, id, issues, title } = run;
+  const { done, total } = issues ?? { done: run.completed, total: run.total };
   const isShown = id === foot.value?.runId;
   const details = [
     id === null ? 'tasks without a run' : title !== null && id,
@@ -55,8 +57,9 @@ function RunRow({ run }: { run: RunEntry }): JSX.Element {
       </span>
       <StatusLabel status={runStatusOf(run)} />
       <span>
-        {completed} of {total} <span class="unseen">tasks completed</span>
-        <Bar shares={[['done', completed / total]]} />
+        {done} of {issues ? counted(total, 'issue') : total}{' '}
+        <span class="unseen">{issues ? 'done' : 'tasks completed'}</span>
+        <Bar shares={[['done', done / total]]} />
       </span>
       <span class="end">{cost(run.wholeCost ?? run)}</span>
     </button>

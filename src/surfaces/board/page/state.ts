@@ -84,7 +84,13 @@ export const currentColumn = signal<Column>('needs-you');
 /** The task in the panel. */
 export const opened = signal<Address['task']>(undefined);
 const chosenDisplay = signal<Address['display']>(undefined);
-export const display = computed((): Display => chosenDisplay.value ?? 'columns');
+export const isBacklog = computed(() => currentRun.value?.issues !== undefined);
+export const display = computed((): Display => {
+  const chosen = chosenDisplay.value ?? 'issues';
+  return chosen === 'issues' && !isBacklog.value ? 'columns' : chosen;
+});
+/** Whether the header of the run may open its long parts unasked. An open task and a table of issues need the height. */
+export const hasRoom = computed(() => opened.value === undefined && !isBacklog.value);
 export const dialog = signal<Dialog | undefined>(undefined);
 /** The result of the user's latest action. */
 export const notice = signal<Notice | undefined>(undefined);
@@ -309,7 +315,7 @@ function scheduleAddressUpdate(): void {
 
 export function showDisplay(shown: Display): void {
   if (shown === display.value) return;
-  chosenDisplay.value = shown;
+  chosenDisplay.value = shown === 'issues' ? undefined : shown;
   pushAddress(null);
 }
 
