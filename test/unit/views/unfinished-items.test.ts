@@ -142,6 +142,16 @@ test.each([
   expect(rows.flatMap(({ notes = [] }) => notes).join('\n')).toMatch(says);
 });
 
+test('the row of a waiting item links to its issue, and has its reason and the task that needs the decision', () => {
+  const { run, tasks } = morning({ items: WAITING, b: { ...QUEUED, dependsOn: ['c'] }, more: [task('c', HELD)] });
+  const [row] = writeLongReport(deriveReport(run.goal, tasks, { run })).open.flatMap(({ items }) => items);
+  expect(row).toMatchObject({
+    issueUrl: expect.stringMatching(/^https:\/\/github\.com\/acme\/app\/issues\/\d$/),
+    waitReason: expect.stringMatching(/^c \(parked\)/),
+    tasks: ['c', 'b'],
+  });
+});
+
 test.each([
   { why: 'it waits', run: {} },
   { why: 'it has a reason to stop', run: { state: 'interrupted', reason: 'the disk is full' } },
