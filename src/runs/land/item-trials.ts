@@ -64,7 +64,7 @@ export async function openTrials(
       return commits.flatMap((id) => lines.get(id) ?? []);
     },
     tryGroup,
-    async attemptTogether(groups, onTrial) {
+    async tryTogether(groups, onTrial) {
       if (held.trialJobs < 2 || groups.length < 2 || work.checks.some(namesSharedService)) return;
       await runSideBySide(groups, { jobs: held.trialJobs, place }, async (group, at, stop) =>
         onTrial(at, await tryGroup(group, target.commit, stop)),

@@ -16,10 +16,7 @@ export interface TrialPort {
   /** Copies and verifies a group: on the branch of its only pull request, or else on `start`. */
   tryGroup(group: WorkGroup, start: string): Promise<GroupTrial>;
   /** Tries several groups at a time on the first start, as far as that is safe. A failure there is not final. */
-  attemptTogether(
-    groups: readonly WorkGroup[],
-    onTrial: (at: number, trial: GroupTrial) => Promise<void>,
-  ): Promise<void>;
+  tryTogether(groups: readonly WorkGroup[], onTrial: (at: number, trial: GroupTrial) => Promise<void>): Promise<void>;
 }
 
 /** A sentence that says why groups share a pull request. */
@@ -94,7 +91,7 @@ class Search {
       const reasons = set.reasons.map(({ text }) => ({ text, statedIn: pull.branch }));
       this.#replace(set.members, { ...group, isDue: false, pulls: [pull], reasons });
     };
-    await this.#port.attemptTogether(
+    await this.#port.tryTogether(
       sets.map(({ members }) => join(members)),
       onTrial,
     );

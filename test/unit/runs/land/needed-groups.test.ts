@@ -15,7 +15,7 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {},
     isDue: true,
     ...fields[name],
   }));
-  const attempt = async ({ commits }, start) => {
+  const tryGroup = async ({ commits }, start) => {
     tried.push(commits);
     const lacks = commits.some((id) => needs[id]?.some((other) => !commits.includes(other)));
     const fails = lacks || (start === 'tip' && commits.some((id) => broken.includes(id)));
@@ -24,10 +24,13 @@ async function settle(names, { broken = [], fields = {}, lines = {}, needs = {},
   const port = {
     starts: ['tip', 'base'],
     withChangedLines: async (commits) => commits.flatMap((id) => [id, ...(lines[id] ?? [])]),
-    tryGroup: attempt,
-    async attemptTogether(sets, onTrial) {
+    tryGroup,
+    async tryTogether(sets, onTrial) {
       for (const [at, set] of together ? sets.entries() : [])
-        await onTrial(at, set.commits.includes(together.fails) ? { failure: 'it is slow' } : await attempt(set, 'tip'));
+        await onTrial(
+          at,
+          set.commits.includes(together.fails) ? { failure: 'it is slow' } : await tryGroup(set, 'tip'),
+        );
     },
   };
   const proposed: { afterRuns: number }[] = [];
