@@ -49,10 +49,12 @@ test.each([
 });
 
 test('the latest note says which instructions a task changes', () => {
-  const note = (text = '') => ({ at: 0, index: 0, agent: 'a', text });
+  const note = (fields) => ({ at: 0, index: 0, agent: 'a', ...fields });
   const changed = note(nextInstructionNote([], ['CLAUDE.md', 'a/AGENTS.md']));
   expect(changed.text).toBe('The work changes these instructions for agents: CLAUDE.md, a/AGENTS.md');
-  expect(readInstructionNote([changed, note('other')])).toBe('CLAUDE.md, a/AGENTS.md');
+  expect(readInstructionNote([changed, note({ text: 'The work no longer changes instructions for agents.' })])).toBe(
+    'CLAUDE.md, a/AGENTS.md',
+  );
   expect(readInstructionNote([changed, note(nextInstructionNote([changed], []))])).toBeUndefined();
   expect(nextInstructionNote([], [])).toBeUndefined();
 });

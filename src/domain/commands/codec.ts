@@ -232,7 +232,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   renew: [{ tasks: list(taskFence), reservations: list(record(reservationFence)) }],
   note: [
     { ...fenced, text },
-    { isStop: isTrue, whyUndivided: text },
+    { isStop: isTrue, whyUndivided: text, instructions: text },
   ],
   'save-turn': [
     { ...fenced, turn: positive, usage },

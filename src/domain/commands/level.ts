@@ -343,7 +343,8 @@ function usesLevel15(command: TaskCommand): boolean {
 function usesCauses(command: TaskCommand): boolean {
   if (command.kind === 'reject-merge') return 'fixedOfBase' in command.rejection;
   if (command.kind === 'report-run') return command.issues?.changes.some((change) => 'causes' in change) === true;
-  if ('whyUndivided' in command || hasWorktreeKey(command, 'acceptsTests')) return true;
+  if (command.kind === 'note') return 'whyUndivided' in command || 'instructions' in command;
+  if (hasWorktreeKey(command, 'acceptsTests')) return true;
   const { check, proposed = [] }: Partial<AgentResult> = Object(command).result ?? {};
   return proposed.some((task) => 'items' in task) || check?.criteria.some((one) => 'brokenTests' in one) === true;
 }

@@ -262,6 +262,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
     text: z.string().min(1).max(MAX_NOTE_CHARS),
     isStop: z.literal(true).exactOptional(),
     whyUndivided: z.string().max(MAX_NOTE_CHARS).exactOptional(),
+    instructions: z.string().max(MAX_NOTE_CHARS).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('save-turn'),

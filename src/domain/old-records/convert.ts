@@ -22,12 +22,15 @@ import {
   parseNeededItems,
   parseWhyUndivided,
   withCoverage,
+  withInstructions,
 } from './texts.ts';
 
 /** The task as today's release would have recorded it. */
 export function convertTask<Task extends TaskJson>(task: Task): Task {
   // `withAnswer` recognizes an old record by its notes, so it precedes their conversion.
-  return withParkedAttempts(withCoverages(withNoteKinds(withAnswer(withCause(withItemFacts(task))))));
+  return withParkedAttempts(
+    withCoverages(withInstructionNotes(withNoteKinds(withAnswer(withCause(withItemFacts(task)))))),
+  );
 }
 
 /** Before the rule `itemFacts`, only a reason said what has cancelled a removal, and only a note why a change is undivided. */
@@ -55,6 +58,14 @@ function withAnswer<Task extends TaskJson>(task: Task): Task {
 function withNoteKinds<Task extends TaskJson>(task: Task): Task {
   if (task.notes.every(({ kind }) => kind !== undefined)) return task;
   return { ...task, notes: task.notes.map((note) => ({ ...note, kind: noteKind(note) })) };
+}
+
+/** If one note has the field, the others are not read, so an agent's note in our words cannot withdraw it. */
+function withInstructionNotes<Task extends TaskJson>(task: Task): Task {
+  const { notes } = task;
+  const isCurrent =
+    notes.some((note) => 'instructions' in note) || notes.every((note) => withInstructions(note) === note);
+  return isCurrent ? task : { ...task, notes: notes.map(withInstructions) };
 }
 
 function withCoverages<Task extends TaskJson>(task: Task): Task {

@@ -18,6 +18,9 @@ const UNENFORCED_BUDGET =
 
 const UNDIVIDED = 'The task lands as one commit instead of one for each item: ';
 
+const INSTRUCTIONS =
+  /^The work (?:changes these instructions for agents: (.*)|no longer changes instructions for agents\.)$/s;
+
 const CAUSE_CLAUSES: Readonly<Record<IssueCause, string>> = {
   duplicate: 'was closed as duplicate',
   rejected: 'was in a pull request that was closed unmerged',
@@ -87,6 +90,12 @@ export function parseFixedOfBase(output: string): number | undefined {
 export function parseWhyUndivided(notes: readonly Note[]): string | undefined {
   const lines = notes.flatMap(({ text }) => text.split('\n'));
   return lines.findLast((line) => line.startsWith(UNDIVIDED))?.slice(UNDIVIDED.length);
+}
+
+/** The note with the `instructions` that its text names, if it is about them. */
+export function withInstructions(note: Note): Note {
+  const match = note.isAnswer ? null : INSTRUCTIONS.exec(note.text);
+  return match === null ? note : { ...note, instructions: match[1] ?? '' };
 }
 
 /** Whether the reason of a cancelled removal says that the maintainer has merged the work. */

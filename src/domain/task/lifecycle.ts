@@ -52,11 +52,12 @@ export function start(change: Change, command: CommandOf<'start'>): TaskResult<'
 export function note(change: Change, command: CommandOf<'note'>): TaskResult<'note'> {
   const held = findHeld(change.state, command);
   if (!held.ok) return held;
-  const [{ record, lease }, { whyUndivided }] = [held, command];
+  const [{ record, lease }, { instructions, text, whyUndivided }] = [held, command];
   const renewedRecord = { ...record, phase: renewed(record.phase, change.index), ...present({ whyUndivided }) };
   // Logs of every level may have the question of a claimant without `isStop`.
-  const unmarked = change.state.instances.has(lease.holder) ? 'remark' : noteKind({ text: command.text });
-  addNote(change, renewedRecord, { agent: lease.holder, text: command.text, kind: command.isStop ? 'stop' : unmarked });
+  const unmarked = change.state.instances.has(lease.holder) ? 'remark' : noteKind({ text });
+  const kind = command.isStop ? 'stop' : unmarked;
+  addNote(change, renewedRecord, { agent: lease.holder, text, kind, ...present({ instructions }) });
   return accept(fenceOf(command));
 }
 

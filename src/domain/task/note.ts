@@ -25,6 +25,8 @@ export interface Note {
   readonly interrupt?: true;
   /** When the agent received the message; null: not yet. Absent below log level 6, where delivery is not recorded. */
   readonly deliveredAt?: number | null;
+  /** Present if it names the instructions for agents that the work changes: their list, or empty if it no longer changes any. */
+  readonly instructions?: string;
 }
 
 /** What an attempt states as data when it adds a note. */
@@ -33,6 +35,8 @@ export interface NoteMarks {
   readonly isStop?: true;
   /** Becomes the `whyUndivided` of the task. From log level 15. */
   readonly whyUndivided?: string;
+  /** Becomes the `instructions` of the note. From log level 15. */
+  readonly instructions?: string;
 }
 
 /** A user's message to the agent of a task. */

@@ -47,7 +47,7 @@ test.each([
   { why: 'files that verify changes', notices: [changedFilesNotice(['a.lock'])], says: 'a.lock' },
   { why: 'an item without tests', item: { tests: { outcome: 'absent', names: [] } }, says: 'no tests' },
   { why: 'tests that did not run', item: { tests: { outcome: 'not-run', names: [] } }, says: '#1 did not run' },
-  { why: 'changed instructions', task: { notes: [{ text: nextInstructionNote([], ['AGENTS.md']) }] }, says: 'AGENTS' },
+  { why: 'changed instructions', task: { notes: [nextInstructionNote([], ['AGENTS.md'])] }, says: 'AGENTS' },
   { why: 'unverified work', task: { verified: false, evidence: EVIDENCE }, says: 'not verified' },
   { why: 'a failed second pass', task: { secondPass: { state: 'not-done', reason: 'no shell' } }, says: 'no shell' },
   { why: 'a partial review', task: reviewed({ coverage: 'partial' }), says: 'all of the work on #1 and #2' },

@@ -339,7 +339,7 @@ export class WorktreeSteps implements AttemptSteps {
     const { capacity, host, lease, measure, merger, reviewer, spec, worktree } = this.#attempt;
     const changed = await listChangedInstructions(worktree, requested);
     const note = nextInstructionNote((await lease.task()).notes, changed);
-    if (note !== undefined) await lease.note(note);
+    if (note !== undefined) await lease.note(note.text, { instructions: note.instructions });
     const files = await requestedFiles(this.#attempt, requested);
     const division = await this.#divider.finish(requested.commit);
     const request = {

@@ -20,7 +20,18 @@ const REPORTS: readonly TaskCommand['kind'][] = ['fail', 'note', 'record-pass', 
 /** The commands with the result of a task. That of a shell command stays as it is, because other tasks use it. */
 const RESULTS: readonly TaskCommand['kind'][] = ['complete', 'enqueue'];
 /** The fields of these commands that have free text. */
-const TEXTS = ['findings', 'hooks', 'output', 'reason', 'rejection', 'result', 'review', 'text', 'whyUndivided'];
+const TEXTS = [
+  'findings',
+  'hooks',
+  'instructions',
+  'output',
+  'reason',
+  'rejection',
+  'result',
+  'review',
+  'text',
+  'whyUndivided',
+];
 
 /** Wraps the session of a worker. The secrets are read once for each task, and only if it reports something. */
 export function filteredSession({ environment, machine, session, workspace }: Options): Options['session'] {

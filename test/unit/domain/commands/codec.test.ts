@@ -43,6 +43,7 @@ const COMMANDS = [
   { kind: 'start', ...fence },
   { kind: 'renew', tasks: [fence], reservations: [{ reservationId: 'r', fence: 8 }] },
   { kind: 'note', ...fence, text: 'x'.repeat(300) },
+  { kind: 'note', ...fence, text: 'x', whyUndivided: 'no time', instructions: '' },
   { kind: 'complete', ...fence, exitCode: -1, output: 'x', hooks },
   { kind: 'fail', ...fence, reason: 'r', next: 'park' },
   { kind: 'release', ...fence },

@@ -21,6 +21,14 @@ const undivided = {
     { ...note, kind: 'remark', text: 'flaky: a\nThe task lands as one commit instead of one for each item: no time' },
   ],
 } as const;
+const changes = {
+  at: 1,
+  index: 1,
+  agent: 'a',
+  kind: 'remark',
+  text: 'The work changes these instructions for agents: CLAUDE.md',
+} as const;
+const withdraws = { ...changes, text: 'The work no longer changes instructions for agents.' };
 const removal = { state: 'cancelled', takesOut: ['i1'], reason: 'the pull request with that work was merged' } as const;
 const reviewed = (review: Partial<Review>) => ({ evidence: { approvals: [], reviews: [review as Review] } });
 
@@ -47,6 +55,17 @@ describe.each<{ why: string; stored: Partial<TaskJson>; converted?: object }>([
   { why: 'a stated lack of a cause counts', stored: { state: 'parked', reason, cause: null } },
   { why: 'a note says why a change is undivided', stored: undivided, converted: { whyUndivided: 'no time' } },
   { why: "an agent's note in our words says nothing", stored: { ...undivided, whyUndivided: null } },
+  {
+    why: 'notes say which instructions are changed',
+    stored: { notes: [changes, withdraws] },
+    converted: {
+      notes: [
+        { ...changes, instructions: 'CLAUDE.md' },
+        { ...withdraws, instructions: '' },
+      ],
+    },
+  },
+  { why: 'an agent cannot withdraw that', stored: { notes: [{ ...changes, instructions: 'CLAUDE.md' }, withdraws] } },
   { why: 'the reason says that a merge has cancelled a removal', stored: removal, converted: { cancelledBy: 'merge' } },
   { why: "a user's reason in our words says nothing", stored: { ...removal, cancelledBy: 'request' } },
   { why: 'only a parked task has a cause', stored: { state: 'cancelled', reason } },
