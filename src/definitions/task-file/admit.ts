@@ -36,6 +36,8 @@ export interface TaskInput extends Positions {
   readonly sha256?: string;
   /** The id in the comment of a plan. */
   readonly planId?: string | undefined;
+  /** The keys whose commands were detected, by the comment of a plan. */
+  readonly detected?: readonly string[] | undefined;
   /** Present for a list of inline tasks, whose positions are their indexes: the fields that each has as the log does. */
   readonly logFields?: readonly Partial<TaskSpec>[];
 }
@@ -67,7 +69,8 @@ export interface TaskFile extends RunFields {
   /** Warnings about text that is valid, but probably not read as intended: `file:line:column: problem; remedy`. */
   readonly warnings: readonly string[];
   /** The places in the file, for reporting errors that depend on the swarm; see `checkCapabilities` and `checkWork`. */
-  readonly origin: Positions & Pick<TaskInput, 'planId' | 'sha256'> & { readonly tasks: readonly PlacedTask[] };
+  readonly origin: Positions &
+    Pick<TaskInput, 'detected' | 'planId' | 'sha256'> & { readonly tasks: readonly PlacedTask[] };
 }
 
 /**
@@ -78,7 +81,7 @@ export interface TaskFile extends RunFields {
  */
 export function admitTasks(input: TaskInput, sources: KeySources = {}): TaskFile {
   const { given = {}, known = [], otherwise = {} } = sources;
-  const { cuts = [], logFields, name, place, planId, root, sha256 } = input;
+  const { cuts = [], detected, logFields, name, place, planId, root, sha256 } = input;
   const isInline = logFields !== undefined;
   const problems = [...(input.problems ?? [])];
   const { entries, fields = {} } = (root && readTopLevel(root, name, problems)) ?? {};
@@ -119,7 +122,7 @@ export function admitTasks(input: TaskInput, sources: KeySources = {}): TaskFile
     topLevel,
     hasProjectFile: sources.project !== undefined,
     warnings,
-    origin: { name, place, tasks, ...present({ planId, sha256 }) },
+    origin: { name, place, tasks, ...present({ detected, planId, sha256 }) },
   };
 }
 

@@ -12,7 +12,7 @@ import { lackingVariable } from '../hooks/environment.ts';
 import { admitTasks, type KeySources, type TaskFile, type TaskInput } from './admit.ts';
 import { findCuts } from './cut-text.ts';
 import type { MergeOptions } from './fields.ts';
-import { readPlanId } from './plan-id.ts';
+import { readDetected, readPlanId } from './plan-id.ts';
 import { firstUse, type Problem, quoted, refuse, suggestion, whileFew } from './problems.ts';
 import type { PlacedTask } from './read-task.ts';
 import type { Placed } from './values.ts';
@@ -63,6 +63,7 @@ export function yamlInput(name: string, text: string, rules: Rules = 'current'):
     problems,
     cuts,
     planId: readPlanId(text),
+    detected: readDetected(text),
     sha256: sha256Of(text),
   };
 }

@@ -100,7 +100,13 @@ function planFile(file: string, cwd: string): string {
 /** The options of the run. Its workers follow `choice`, and otherwise are like those of the project's swarm. */
 export function optionsOf(plan: DelegatedPlan, project: ProjectFolder, choice: WorkerChoice): PlanOptions {
   const work = { ...pickFields(keysOf('mcpRun'), plan), ...present({ agents: plan.agents, withBase: plan.withBase }) };
-  return { ...BOOTSTRAP_DEFAULTS, ...swarmWorkers(project), ...choice, ...work };
+  return {
+    ...BOOTSTRAP_DEFAULTS,
+    ...swarmWorkers(project),
+    ...choice,
+    ...work,
+    ...(plan.tasks && { areCommandsGuessed: true }),
+  };
 }
 
 /** The context for reading attachments, which obey the agent files of the workers that the user has chosen. */

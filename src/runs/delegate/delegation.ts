@@ -27,6 +27,7 @@ import {
 } from '../config/restrictions.ts';
 import { detachFollower } from '../follow/detach.ts';
 import { detachRun, UNATTENDED } from '../host/detach.ts';
+import { type PlanTrialOptions, tryPlan } from '../host/plan-trial.ts';
 import type { Landing } from '../land/landing-outcome.ts';
 import { reportFoundFiles } from '../prepare/agent-files.ts';
 import { type PlannedRun, planRun } from '../prepare/plan.ts';
@@ -78,14 +79,21 @@ export class DelegatedRuns {
     this.#delegate = delegate;
   }
 
-  /** Starts a detached run that shares the swarm's budget. `budget` limits it further. */
-  async start(plan: DelegatedPlan, budget: UsageLimits): Promise<RunJson> {
+  /** Starts a detached run that shares the swarm's budget. `budget` limits it further. `wait` is for the trial of its base. */
+  async start(
+    plan: DelegatedPlan,
+    budget: UsageLimits,
+    wait: Pick<PlanTrialOptions, 'maxWaitMs' | 'onProgress' | 'signal'> = {},
+  ): Promise<RunJson> {
     const context = attachmentContext(this.#context, this.#delegate.workers);
     const attachments = await readAttachments(plan.attachments ?? [], context);
     const tasks = plan.tasks && (await attachToTasks(plan.tasks, context));
     const planned = { ...(await this.#plan({ ...plan, ...present({ tasks }) }, budget)), ...present({ attachments }) };
     checkWithinProject(planned, budget);
-    return detachRun(await this.#withinLimits(planned), { ...UNATTENDED, budget }, this.#context);
+    const allowed = await this.#withinLimits(planned);
+    const { lines, run, trial } = await tryPlan(allowed, { ...wait, location: 'detached' }, this.#context);
+    for (const line of lines) this.#context.warn(line);
+    return detachRun(run, { ...UNATTENDED, budget }, this.#context, trial?.host);
   }
 
   async #withinLimits(planned: PlannedRun): Promise<PlannedRun> {

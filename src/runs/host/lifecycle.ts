@@ -47,7 +47,7 @@ export async function executeRun(
   const allowSleep = stayAwake(run.settings, context);
   const returned = new AbortController();
   let notifier: Notifier | undefined;
-  let trial: BaseTrial | undefined;
+  let { trial } = host;
   try {
     trial = await takeOverTrial(run, host, context);
     // The tests of the base need no grace period.
@@ -98,13 +98,13 @@ export async function executeRun(
   }
 }
 
-/** The trial of the base that the run waits for, if any: that of this process, or else a repetition. */
+/** The trial of the base, if any: that of this process, or else a repetition of one that the run waits for. */
 async function takeOverTrial(
   run: PlannedRun,
   { onEvent, trial }: RunHost,
   context: RunContext,
 ): Promise<BaseTrial | undefined> {
-  if (run.settings.trial === undefined) return undefined;
+  if (run.settings.trial === undefined) return trial;
   const onPhase = (line: string): void => onEvent({ type: 'verify-output', text: `trying the base: ${line}\n` });
   const listener = { onPhase, warn: context.warn };
   trial?.reportTo(listener);

@@ -1,4 +1,7 @@
-/** A run that has started before the end of the trial of its base. Its commands are provisional until its host settles them. */
+/**
+ * Gives a run the commands that the trial of its base has chosen. If the run starts before the end of the trial, they are
+ * provisional until its host settles them.
+ */
 
 import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { sha256Of } from '#base/shell/digest.ts';
@@ -18,6 +21,17 @@ import { savePlan } from './save.ts';
 import { editableYaml } from './yaml-text.ts';
 
 type Choices = readonly DetectedSetting[];
+
+/** Returns a new run with the commands of `verdict`, and writes them to its plan file. */
+export async function withVerdict(
+  { untried, ...run }: PlannedRun,
+  verdict: BaseVerdict,
+  context: RunContext,
+): Promise<PlannedRun> {
+  const detected = untried?.choices ?? [];
+  const replaced = await replaceChoices(run, { before: detected, after: overlay(detected, verdict.choices) }, context);
+  return withOpenTrial(replaced.run, detected, verdict);
+}
 
 /** Marks `run`, which has the commands of `verdict` in place of the `detected` ones, as on trial unless the verdict is final. */
 export function withOpenTrial(run: PlannedRun, detected: Choices, { choices, kind }: BaseVerdict): PlannedRun {
@@ -50,10 +64,21 @@ export async function settleRun(
   // The provisional `setup` has passed on this commit before. If a repetition fails there, it shows nothing about the commands.
   const choices = lacksSetup(verdict) ? provisional : verdict.choices;
   const [before, after] = [overlay(detected, provisional), overlay(detected, choices)];
+  const { changed, ...settled } = await replaceChoices({ ...run, settings }, { before, after }, context);
+  if (changed.length > 0) context.warn(`after the trial of the base, the run uses ${describeChoices(changed)}`);
+  return settled;
+}
+
+/** Replaces the commands `before` in the settings, the tasks and the file of `run`. `changed` has those that differ. */
+async function replaceChoices(
+  run: PlannedRun,
+  { after, before }: Readonly<Record<'after' | 'before', Choices>>,
+  context: RunContext,
+): Promise<{ readonly change: CommandChange; readonly changed: Choices; readonly run: PlannedRun }> {
+  const { settings } = run;
   const change = { before: commandsOf(before), after: commandsOf(after) };
   const defaults = replaceCommands(settings.defaults ?? {}, change);
   const changed = after.filter(({ what }) => what !== 'client' && defaults[what] !== settings.defaults?.[what]);
-  if (changed.length > 0) context.warn(`after the trial of the base, the run uses ${describeChoices(changed)}`);
   const fileSha256 = await updatePlanFile(run, { before, after: changed }, context).catch((error: unknown) => {
     ifSwarmError(error);
     return void context.warn(`the plan keeps its earlier commands: ${messageOf(error)}`);
@@ -62,7 +87,7 @@ export async function settleRun(
   const goal = run.goal && present({ ...run.goal, uncheckedCi: describeUncheckedCi(verify?.ci) });
   const tasks = replaceInTasks(run.tasks, change);
   const settled = { ...settings, defaults, ...present({ fileSha256 }) };
-  return { change, run: { ...run, ...present({ goal }), settings: settled, tasks } };
+  return { change, changed, run: { ...run, ...present({ goal }), settings: settled, tasks } };
 }
 
 /** Replaces the commands in the run's file, unless that has another plan. Returns its new hash, unless it had other edits. */

@@ -8,6 +8,7 @@ import { present } from '#base/values/present.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { withCommentGaps } from '#definitions/task-file/cut-text.ts';
 import { type Fields, keysOf, writeKeys } from '#definitions/task-file/fields.ts';
+import { formatDetected } from '#definitions/task-file/plan-id.ts';
 import { PROJECT_FILE_NAME, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
 import type { GoalRequest, PlanningKeys } from './goal-plan.ts';
@@ -65,7 +66,8 @@ export function emptyPlan(settings: PlanSettings): string {
   return yamlText(document);
 }
 
-function headerLines({ executor, name, projectKeys = {} }: PlanSettings): readonly string[] {
+function headerLines({ choices, executor, name, projectKeys = {} }: PlanSettings): readonly string[] {
+  const detected = choices.filter(({ source, what }) => what !== 'client' && source === undefined);
   return [
     `Edit this plan as you like. ${runLine(name)}`,
     'To leave out a part, remove it from "goal" and "specification" too, or the tester has it built.',
@@ -73,6 +75,7 @@ function headerLines({ executor, name, projectKeys = {} }: PlanSettings): readon
     ...((executor ?? projectKeys.executor) === undefined
       ? ['The run uses the installed client; "executor:" or --executor chooses another.']
       : []),
+    ...(detected.some(({ value }) => value !== null) ? [formatDetected(detected.map(({ what }) => what))] : []),
   ];
 }
 

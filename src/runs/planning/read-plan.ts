@@ -35,8 +35,10 @@ export async function readPlan(
   const { defaults, executor, into, runGoal, tasks, warnings } = file;
   const budget = { hardBudget: file.hardBudget, limit: file.budgetUsd ?? file.budgetTokens };
   for (const warning of [...warnings, ...softBudgetWarnings(runGoal, budget)]) warn(warning);
+  // Without the comment that names a detected `verify`, a run adds no checks of CI.
+  const kept = earlier.filter(({ ci }) => !ci?.checks.length || file.origin.detected?.includes('verify'));
   const choiceOf = (what: DetectedSetting['what'], value: string | null): DetectedSetting =>
-    [...earlier, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
+    [...kept, projectChoice(what, project)].find((one) => one?.what === what && one.value === value) ?? {
       what,
       value,
       reason: `${value === null ? 'not set' : 'set'} in ${name}`,

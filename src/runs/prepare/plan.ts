@@ -39,8 +39,9 @@ import { limitWarnings } from './limit-warnings.ts';
 import { checkRunMeasurable } from './measurable-budget.ts';
 import { unclaimedPlanning } from './planning-cost.ts';
 import { overridesText, projectKeysForRun } from './run-defaults.ts';
+import { findUntriedChecks, type TrialOptions, type UntriedChecks } from './untried-checks.ts';
 
-export interface PlanOptions extends BootstrapOptions, WorktreeOptions {
+export interface PlanOptions extends BootstrapOptions, TrialOptions, WorktreeOptions {
   /** How many `verify` commands may run concurrently. */
   readonly verifyJobs?: number;
   /** The review that applies unless the options, the task file or a task set `review`. */
@@ -68,6 +69,8 @@ export interface PlannedRun {
   readonly into?: string;
   readonly settings: RunSettings;
   readonly goal?: RunGoal;
+  /** Present for a new run that must pass through `tryPlan` before it is hosted. */
+  readonly untried?: UntriedChecks;
   /** Quoted files that follow every prompt of the run. See `RunPlan`. */
   readonly attachments?: string;
   /** The cost files behind `settings.planning`, which a new run claims when it starts. */
@@ -104,7 +107,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   const agents = options.worker?.length ?? options.agents ?? DEFAULT_INSTANCES;
   const notify = notifyTargetIn(parsed, context);
   const file = 'path' in source && source.path !== '-' ? resolve(source.path) : undefined;
-  const { taskFile, base, into, merging, worktrees } = await planWorktrees(parsed, {
+  const { taskFile, base, fetched, into, merging, worktrees } = await planWorktrees(parsed, {
     cwd,
     environment,
     agents,
@@ -145,6 +148,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
   };
   for (const notice of await checkNamedAgents(taskFile.tasks, roster, environment)) warn(notice);
   await checkReviews(taskFile.tasks, settings, environment);
+  const untried = await findUntriedChecks(taskFile, { base, besides, environment, fetched, options: given, worktrees });
   const goal = parsed.runGoal && (await checkRoles(parsed.runGoal, settings, environment));
   await checkRunMeasurable({ settings, tasks: taskFile.tasks, ...present({ goal }) }, environment);
   const aboutAgents = isEmbedded
@@ -165,7 +169,7 @@ export async function planRun(source: PlanSource, given: PlanOptions, context: R
     settings,
     tasks: taskFile.tasks,
     changed: [],
-    ...present({ base, file, goal, hardBudget, into, notify, planningFiles: planning?.files, retentionMs }),
+    ...present({ base, file, goal, hardBudget, into, notify, planningFiles: planning?.files, retentionMs, untried }),
   };
 }
 

@@ -85,7 +85,7 @@ export async function planWorktrees(
   file: TaskFile,
   { agents, cwd, environment, name: run, options, path, warn }: WorktreeRequest,
 ): Promise<
-  { readonly taskFile: TaskFile; readonly base?: string; readonly into?: string } & Pick<
+  { readonly taskFile: TaskFile; readonly base?: string; readonly fetched?: string; readonly into?: string } & Pick<
     RunSettings,
     'merging' | 'worktrees'
   >
@@ -151,7 +151,7 @@ export async function planWorktrees(
         withBase: review.approval,
       }),
     },
-    ...present({ into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
+    ...present({ fetched, into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
 }
 

@@ -8,6 +8,7 @@ import { detachFollower } from '#runs/follow/detach.ts';
 import type { FollowOptions } from '#runs/follow/start.ts';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
+import { tryPlan } from '#runs/host/plan-trial.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import { isNewNight } from '#runs/prepare/follow-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
@@ -75,12 +76,20 @@ export class Hosting {
 
   /** Returns the id of the run once its tasks are in the log. */
   async start(
-    run: PlannedRun,
+    planned: PlannedRun,
     { notify, ...given }: Pick<RunOptions, 'budget' | 'review'> & { readonly notify?: string | undefined },
   ): Promise<string> {
     const options = { ...UNATTENDED, ...given, ...present({ notify }) };
-    if (this.#location === 'detached') return (await detachRun(run, options, this.context)).id;
     this.#signal.throwIfAborted();
+    const { lines, run, trial } = await tryPlan(
+      planned,
+      { location: this.#location, signal: this.#signal },
+      this.context,
+    ).catch((error: unknown) => {
+      throw this.#signal.aborted ? this.#signal.reason : error;
+    });
+    for (const line of lines) this.context.warn(line);
+    if (this.#location === 'detached') return (await detachRun(run, options, this.context, trial?.host)).id;
     return new Promise((resolveId, reject) => {
       let onError = reject;
       const onEvent = (event: RunEvent): void => {
@@ -93,7 +102,7 @@ export class Hosting {
         resolveId(event.runId);
       };
       const updating = isNewNight(run) ? this.#updateEarlierPulls() : undefined;
-      const execution: Promise<void> = executeRun(run, options, this.#host(onEvent), this.context)
+      const execution: Promise<void> = executeRun(run, options, { ...this.#host(onEvent), trial }, this.context)
         .finally(() => updating)
         .then(async ({ page, run: { id, key }, toFollow }) => {
           if (page !== undefined) this.context.warn(`${page.file} is not updated while a program hosts the run`);

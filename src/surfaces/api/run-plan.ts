@@ -12,11 +12,11 @@ async function load() {
 
 /**
  * Starts a run, as `raft-manager run` does. `plan` is the path of a task file, its content, or the result of `planGoal`, of
- * which only `text` and `base` count. Resolves once the tasks are in the log. Unless it is detached, the run keeps this process alive
- * until it stops, and is interrupted if the process exits.
+ * which only `text` and `base` count. The base of a plan is tried first, and `onWarning` gets the verdict. Resolves once the
+ * tasks are in the log. Unless it is detached, the run keeps this process alive until it stops, and is interrupted if the process exits.
  *
  * @throws SwarmError BAD_INPUT for an invalid plan or options, or tasks that no worker can take; HOOK_DENIED; DISK_FULL;
- *   the abort reason of a `signal` that is already aborted.
+ *   the abort reason of a `signal` that is aborted before the start.
  */
 export async function runPlan(plan: string | TaskPlan | GoalPlan, options: RunPlanOptions = {}): Promise<Run> {
   const { checkOptions, limitsFrom, openHosting, planOptionsOf, RunHandle, sourceOf } = await load();

@@ -13,6 +13,7 @@ import { projectForge } from '#runs/config/forge.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from '#runs/planning/goal-plan.ts';
 import { readPlan } from '#runs/planning/read-plan.ts';
+import { describeCiOffer } from '#runs/planning/trial-text.ts';
 import type { Actor } from './actions.ts';
 import { costOf } from './cards.ts';
 import { httpError } from './http.ts';
@@ -33,6 +34,7 @@ const editedPlan = z.strictObject({
           value: z.string().nullable(),
           reason: z.string(),
           source: z.enum(['request', 'project-file']).exactOptional(),
+          ci: z.object({ checks: z.array(z.string()), others: z.array(z.string()) }).exactOptional(),
         }),
       ),
       executor: executorSchema.nullable(),
@@ -178,6 +180,7 @@ async function drafted(plan: GoalPlan, warnings: readonly string[], context: Act
     goal,
     executor,
     choices,
+    ci: describeCiOffer(plan),
     stages: plan.stages.map((ids) => ids.flatMap((id) => tasks.get(id) ?? [])),
     into,
     ...present({ base, pr: plan.pr, title: plan.title, criteria: plan.criteria, assumptions: plan.assumptions }),

@@ -44,6 +44,11 @@ export type PlanMessage =
   /** `missingClient`: the error without its advice for the CLI, if the user must name a client. */
   | (Refused & { readonly type: 'failed'; readonly missingClient?: string });
 
+/** The response to `POST /api/runs` with `isAttended` if the base fails its checks. Nothing was started. */
+export interface FailingBase {
+  readonly baseFailure: readonly string[];
+}
+
 interface EditedPlan {
   /** The task file. */
   readonly text: string;
@@ -66,6 +71,8 @@ export interface DraftedPlan extends Required<EditedPlan> {
     readonly value: string | null;
     readonly reason: string;
   }[];
+  /** Which checks of CI the run will try and add to `verify`, and which it leaves out. */
+  readonly ci: readonly string[];
   /** The tasks of one stage can run concurrently. */
   readonly stages: readonly (readonly PlannedTask[])[];
   /** The branch that the result lands on; null if it stays on the run's branch. */

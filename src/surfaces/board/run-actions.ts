@@ -18,6 +18,7 @@ import { landEndedRun } from '#runs/act/land-ended.ts';
 import { stopRun as stop } from '#runs/act/stop.ts';
 import { detachFollower } from '#runs/follow/detach.ts';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
+import { tryPlan } from '#runs/host/plan-trial.ts';
 import type { RunOptions } from '#runs/host/run-options.ts';
 import { reportFoundFiles } from '#runs/prepare/agent-files.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
@@ -28,6 +29,7 @@ import { type PublicRun, publicRun } from '#runs/read/public-run.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import type { Actor } from './actions.ts';
+import type { FailingBase } from './plan-wire.ts';
 import type { Landed, Refused } from './wire.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
@@ -59,7 +61,7 @@ const landing = z.strictObject({
   withBase: z.boolean().exactOptional(),
 });
 
-/** Each option but `plannedBase` has the name of its flag of `raft-manager run`, in camel case. */
+/** Each option but `plannedBase` and `isAttended` has the name of its flag of `raft-manager run`, in camel case. */
 const newRun = z.strictObject({
   ...hosting,
   file: text.exactOptional(),
@@ -74,6 +76,8 @@ const newRun = z.strictObject({
   agentFile: z.array(text).min(1).exactOptional(),
   model: text.exactOptional(),
   plannedBase: objectId.exactOptional(),
+  /** Asks for a `FailingBase` instead of a run on such a base. */
+  isAttended: z.boolean().exactOptional(),
   ...landing.shape,
   ...shapeOf('board'),
 });
@@ -86,6 +90,9 @@ const resumption = z.strictObject({
   hardBudget: z.boolean().exactOptional(),
 });
 
+/** How long a start waits for the `setup` of its base. Browsers give up on a response after five minutes. */
+const MAX_TRIAL_MS = 4 * 60_000;
+
 type StartedRun = PublicRun & { readonly warnings: readonly string[] };
 
 function parse<T>(schema: z.ZodType<T>, body: unknown): T {
@@ -93,16 +100,26 @@ function parse<T>(schema: z.ZodType<T>, body: unknown): T {
 }
 
 /** Starts a run in a process that outlives the board. */
-export function startRun(actor: Actor, body: unknown): Promise<StartedRun> {
-  const { budgetTokens, budgetUsd, file, name, notify, tasks, text: content, ...options } = parse(newRun, body);
+export function startRun(actor: Actor, body: unknown): Promise<StartedRun | FailingBase> {
+  const {
+    budgetTokens,
+    budgetUsd,
+    file,
+    isAttended,
+    name,
+    notify,
+    tasks,
+    text: content,
+    ...options
+  } = parse(newRun, body);
   const source = sourceOf(present({ file, name, tasks, text: content }), actor.context.cwd);
   const limits = present({ budgetTokens, budgetUsd: budgetUsd && microsOf(budgetUsd) });
-  return detach(actor, present({ notify }), (context) =>
+  return detach(actor, present({ isAttended, notify }), (context) =>
     planRun(source, { ...BOOTSTRAP_DEFAULTS, ...options, ...readOptions('board', options), ...limits }, context),
   );
 }
 
-export function resumeRun(actor: Actor, run: string, body: unknown): Promise<StartedRun> {
+export function resumeRun(actor: Actor, run: string, body: unknown): Promise<StartedRun | FailingBase> {
   return detach(actor, parse(resumption, body), (context) => planResume({ run }, {}, context));
 }
 
@@ -154,13 +171,19 @@ function budgetOf({ budgetTokens, budgetUsd, hardBudget }: z.output<typeof resum
 
 async function detach(
   actor: Actor,
-  { notify, ...limits }: z.output<typeof resumption>,
+  { isAttended = false, notify, ...limits }: z.output<typeof resumption> & { readonly isAttended?: boolean },
   plan: (context: RunContext) => Promise<PlannedRun>,
-): Promise<StartedRun> {
+): Promise<StartedRun | FailingBase> {
   const warnings: string[] = [];
   const context: RunContext = { ...actor.context, warn: (warning) => void warnings.push(warning) };
   const options: RunOptions = { ...UNATTENDED, budget: budgetOf(limits), ...present({ notify }) };
   const planned = await plan(context);
   await reportFoundFiles(planned, context);
-  return { ...publicRun(await detachRun(planned, options, context)), warnings };
+  const wait = { location: 'detached', isAttended, maxWaitMs: MAX_TRIAL_MS, signal: actor.signal } as const;
+  const { isBaseFailing, lines, run, trial } = await tryPlan(planned, wait, context);
+  if (isBaseFailing && isAttended) {
+    await trial?.stop();
+    return { baseFailure: lines };
+  }
+  return { ...publicRun(await detachRun(run, options, context, trial?.host)), warnings: [...warnings, ...lines] };
 }

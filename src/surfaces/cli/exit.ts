@@ -105,3 +105,10 @@ export class Interrupts {
     else this.#onSecond();
   };
 }
+
+/** Exits with 1, because the usual exit code of STOPPED means that a swarm is unreachable. Rethrows other errors. */
+export function reportInterrupt(error: unknown): undefined {
+  if (!hasCode(error, 'STOPPED')) throw error;
+  reportError(error);
+  process.exitCode = EXIT.failed;
+}

@@ -22,7 +22,7 @@ import { publicRun } from '#runs/read/public-run.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
-import { EXIT, Interrupts, warn } from './exit.ts';
+import { EXIT, Interrupts, reportInterrupt, warn } from './exit.ts';
 import { followInTerminal, updateInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
@@ -61,7 +61,12 @@ function runOptionsOf(flags: RunFlags, review?: UserDecisions): RunOptions {
 /** Executes a run, shows its progress and report, and sets the exit code. With `--detach`, only starts it. */
 export async function startRun(run: PlannedRun, invocation: Invocation, review?: UserDecisions): Promise<void> {
   await sayAgentFiles(run, invocation);
-  return startShownRun(run, invocation, { review });
+  if (run.untried === undefined) return startShownRun(run, invocation, { review });
+  const { tryInTerminal } = await import('./plan/trial-in-terminal.ts');
+  const tried = await tryInTerminal(run, invocation).catch(reportInterrupt);
+  if (tried === undefined) return;
+  for (const line of tried.lines) warn(plain(line));
+  return startShownRun(tried.run, invocation, { trial: tried.trial });
 }
 
 /** Starts a run whose agent files and their notices the caller has already shown. */

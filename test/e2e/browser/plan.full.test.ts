@@ -220,3 +220,26 @@ test('a long report fits a phone, landing warns of an open goal, and a summary m
   await page.getByRole('tabpanel').getByRole('heading', { name: 'Concerns' }).waitFor();
   expect(await page.locator('.texts :is(code, pre)').allTextContents()).toEqual(['parse', 'parse("<b>")', '--utc']);
 });
+
+test('a plan names the checks of CI, and starts on a failing base only when that is confirmed', async () => {
+  const { executor, planner, project, repository } = openGoalSetting();
+  repository.commit({
+    'package.json': JSON.stringify({ scripts: { test: 'test -e missing', lint: 'true' } }),
+    '.github/workflows/ci.yml': 'on: push\njobs: { a: { steps: [{ run: npm run lint }] } }',
+  });
+  const page = await open((await startBoard(project, [], { cwd: repository.top })).link);
+  const dialog = page.getByRole('dialog');
+  const press = (name: string) => dialog.getByRole('button', { name, exact: true }).click();
+  await page.getByRole('button', { name: 'Plan a goal' }).first().click();
+  await dialog.getByLabel('Goal', { exact: true }).fill('Handle dates');
+  await dialog.getByText('Options').click();
+  await dialog.getByLabel('Client (default').fill(executor);
+  await dialog.getByLabel('Planner').fill(planner);
+  await press('Plan');
+  await dialog.getByText('verify also gets those of these that pass on your last commit: npm run lint').waitFor();
+  await press('Start run');
+  await dialog.getByRole('alert').getByText('fails its checks').waitFor();
+  await expectAccessible(page);
+  await press('Start run anyway');
+  await page.getByText('Started: ').waitFor();
+});

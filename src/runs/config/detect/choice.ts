@@ -20,7 +20,7 @@ export interface DetectedSetting {
 
 /** The commands of CI that a `verify` lacks. */
 export interface CiChecks {
-  /** Our commands for its usual checks, which `plan --run` adds if they pass. */
+  /** Our commands for its usual checks, which a run adds if they pass on its base. */
   readonly checks: readonly string[];
   /** The others, as the workflows have them. They are only shown. */
   readonly others: readonly string[];

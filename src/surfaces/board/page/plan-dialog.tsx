@@ -120,7 +120,7 @@ function Questions({ asked }: { asked: NonNullable<Draft['asked']> }): JSX.Eleme
 }
 
 function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { budget, isBudgetSoft, revision } = planDraft.value;
+  const { baseFailure, budget, isBudgetSoft, revision } = planDraft.value;
   const isBusy = planActivity.value !== undefined;
   const problems = planProblems.value;
   const top = useRef<HTMLHeadingElement>(null);
@@ -152,7 +152,7 @@ function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
           </button>
         </div>
       </PlannerForm>
-      <Actions error={problems.length === 0 ? planError.value : undefined}>
+      <Actions error={problems.length === 0 ? (planError.value ?? baseFailure?.join('\n')) : undefined}>
         <div class="budget">
           <label for="plan-budget">Budget in US dollars</label>
           <input
@@ -175,7 +175,7 @@ function Review({ plan }: { plan: DraftedPlan }): JSX.Element {
           )}
         </div>
         <button type="button" class="primary" aria-disabled={isBusy} onClick={() => void startPlan(plan, onStarted)}>
-          Start run
+          {baseFailure === null ? 'Start run' : 'Start run anyway'}
         </button>
         <button type="button" aria-disabled={isBusy} onClick={discardPlan}>
           Discard plan

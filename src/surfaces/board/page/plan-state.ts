@@ -1,6 +1,6 @@
 /** The goal that is being planned. Planning continues while its dialog is closed, and questions and plans survive a reload. */
 import { effect, signal } from '@preact/signals';
-import type { DraftedPlan, PlanMessage, PlanQuestions, PlanRequest } from '../plan-wire.ts';
+import type { DraftedPlan, FailingBase, PlanMessage, PlanQuestions, PlanRequest } from '../plan-wire.ts';
 import type { PlanProblem } from '../wire.ts';
 import { messageOf, RequestError, request, stream } from './requests.ts';
 import { dialog, notice, showRun } from './state.ts';
@@ -22,9 +22,11 @@ export interface Draft {
   readonly text: string;
   /** The change that the user is describing. */
   readonly revision: string;
+  /** Why the plan was not started. The next start ignores the failure, unless the plan has changed. */
+  readonly baseFailure: FailingBase['baseFailure'] | null;
 }
 
-const NO_PLAN = { asked: null, plan: null, text: '', revision: '' };
+const NO_PLAN = { asked: null, plan: null, text: '', revision: '', baseFailure: null };
 const EMPTY: Draft = { goal: '', executor: '', planner: '', model: '', budget: '', isBudgetSoft: false, ...NO_PLAN };
 const STORED = 'plan';
 
@@ -49,7 +51,7 @@ export const planProblems = signal<readonly PlanProblem[]>([]);
 export const lacksClient = signal(false);
 
 export function changeDraft(changed: Partial<Draft>): void {
-  planDraft.value = { ...planDraft.value, ...changed };
+  planDraft.value = { ...planDraft.value, ...('text' in changed && { baseFailure: null }), ...changed };
 }
 
 /** Returns to the goal. */
@@ -118,19 +120,31 @@ function withEdits({ origin }: DraftedPlan): Promise<DraftedPlan> {
   return request<DraftedPlan>('/api/plan-checks', { body: { origin, text: planDraft.value.text } });
 }
 
-/** Starts a detached run of the edited task file, and displays it. `onStarted` is called before the plan is cleared. */
+/**
+ * Tries the base, starts a detached run of the edited task file, and displays it. `onStarted` is called before the plan is
+ * cleared.
+ */
 export function startPlan(plan: DraftedPlan, onStarted: () => void): Promise<void> {
-  return perform({ text: 'Starting the run…' }, async () => {
+  return perform({ text: 'Trying the checks, and starting the run…' }, async () => {
     const budget = budgetOf(planDraft.value);
     const { executor, text } = planDraft.value.text === plan.text ? plan : await withEdits(plan);
-    const body = { text, plannedBase: plan.base, ...budget, ...(executor !== null && { executor }) };
-    const { id, warnings } = await request<{ id: string; warnings: string[] }>('/api/runs', { body });
+    const isAttended = planDraft.value.baseFailure === null;
+    const body = { text, isAttended, plannedBase: plan.base, ...budget, ...(executor !== null && { executor }) };
+    const started = await request<{ id: string; warnings: string[] } | FailingBase>('/api/runs', { body });
+    if ('baseFailure' in started) return holdPlan(started);
+    const { id, warnings } = started;
     onStarted();
     changeDraft({ goal: '', ...NO_PLAN });
     showRun(id);
     notice.value =
       warnings.length === 0 ? undefined : { text: [`Started: ${id}`, ...warnings].join('\n'), kind: 'warning' };
   });
+}
+
+function holdPlan(failure: FailingBase): void {
+  changeDraft(failure);
+  if (dialog.value?.kind !== 'plan')
+    notice.value = { text: 'The run has not started, because its base fails; see "Plan a goal".', kind: 'warning' };
 }
 
 /** @throws RequestError */

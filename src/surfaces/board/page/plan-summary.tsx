@@ -11,7 +11,7 @@ import { GoalList } from './goal.tsx';
 const NAMES = { client: 'Client', setup: 'Setup', verify: 'Verify' } as const;
 
 export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { assumptions = [], choices, criteria = [], into, pr, stages, warnings } = plan;
+  const { assumptions = [], choices, ci = [], criteria = [], into, pr, stages, warnings } = plan;
   const landing = into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`;
   return (
     <>
@@ -25,6 +25,12 @@ export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
               {value === null ? <span class="caution">none</span> : <code>{visible(value)}</code>}{' '}
               <span class="hint">({visible(reason)})</span>
             </dd>
+          </div>
+        ))}
+        {ci.map((line) => (
+          <div key={line}>
+            <dt>CI</dt>
+            <dd>{visible(line)}</dd>
           </div>
         ))}
         <div>

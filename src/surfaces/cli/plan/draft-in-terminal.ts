@@ -5,7 +5,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalPlan, GoalRequest } from '#runs/planning/goal-plan.ts';
-import { EXIT, Interrupts, reportError } from '../exit.ts';
+import { Interrupts } from '../exit.ts';
 import { askText } from '../prompt.ts';
 import { hasTerminal, type Invocation } from './plan-flags.ts';
 import { planningProgress } from './progress.ts';
@@ -62,11 +62,4 @@ async function askQuestions(questions: readonly string[]): Promise<readonly stri
     answers.push(answer);
   }
   return answers;
-}
-
-/** Exits with 1, because the usual exit code of STOPPED means that a swarm is unreachable. Rethrows other errors. */
-export function reportInterrupt(error: unknown): undefined {
-  if (!hasCode(error, 'STOPPED')) throw error;
-  reportError(error);
-  process.exitCode = EXIT.failed;
 }

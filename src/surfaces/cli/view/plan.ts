@@ -4,9 +4,9 @@ import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { costText, isNothing } from '#domain/task/usage.ts';
 import { visibleCommand } from '#domain/task/visible-command.ts';
 import type { DetectedSetting } from '#runs/config/detect/choice.ts';
-import { describeUncheckedCi } from '#runs/config/detect/ci-checks.ts';
 import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
+import { describeCiOffer } from '#runs/planning/trial-text.ts';
 import { commandText } from '#views/evidence-text.ts';
 import { describeCriterion, formatRow } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
@@ -30,7 +30,7 @@ export function planLines(plan: GoalPlan, settings: readonly Setting[], options:
     ...summaryLines(plan),
     ...taskLines(plan, options),
     '',
-    ...choiceLines(plan.choices),
+    ...choiceLines(plan),
     ...ownSettingLines(plan),
     ...assignmentLines(plan),
     ...settingLines(settings),
@@ -39,16 +39,17 @@ export function planLines(plan: GoalPlan, settings: readonly Setting[], options:
 }
 
 /** Commands are never truncated. A choice of the user has no reason, and no line if it is to have no `setup`. */
-function choiceLines(choices: readonly DetectedSetting[]): readonly string[] {
+function choiceLines(plan: GoalPlan): readonly string[] {
   const textOf = ({ reason, source, value, what }: DetectedSetting): string => {
     if (value === null) return source === undefined ? `none (${reason}); ${FLAGS[what]} sets one` : 'none';
     return source === undefined ? `${commandText(value)}  (${reason})` : commandText(value);
   };
-  const shown = choices.filter(({ source, value, what }) => source === undefined || value !== null || what !== 'setup');
-  const unchecked = describeUncheckedCi(choices.find(({ what }) => what === 'verify')?.ci);
+  const shown = plan.choices.filter(
+    ({ source, value, what }) => source === undefined || value !== null || what !== 'setup',
+  );
   return settingLines([
     ...shown.map((choice): Setting => [choice.what, textOf(choice)]),
-    ...(unchecked === undefined ? [] : [['CI', unchecked] as const]),
+    ...describeCiOffer(plan).map((text): Setting => ['CI', text]),
   ]);
 }
 

@@ -65,7 +65,7 @@ export const runControlTools: readonly Tool[] = [
     name: 'run_start',
     title: 'Start a run',
     description:
-      'Do tasks in parallel, verified and merged. Starts agents, each in a git worktree, and merges work that passes verify into a result branch. Outlives this session. Specify tasks or file.',
+      "Do tasks in parallel, verified and merged. Starts agents, each in a git worktree, and merges work that passes verify into a result branch. A usual verify gains CI's linters. Outlives this session. Specify tasks or file.",
     annotations: STARTS_WORK,
     input: z.strictObject({
       tasks: z.array(mainKeys).optional().describe('with any key of task_submit'),
@@ -89,7 +89,11 @@ export const runControlTools: readonly Tool[] = [
       const tasks = given && parseInput(z.object({ tasks: inlineTasks }), { tasks: given }).tasks.map(present);
       const { delegated, project, warnings } = await call.session.runs();
       const budget = maxCostUsd === undefined ? {} : { maxCostMicros: microsOf(maxCostUsd) };
-      const { key } = await delegated.start(present({ ...plan, ...readOptions('mcpRun', plan), tasks }), budget);
+      const { key } = await delegated.start(present({ ...plan, ...readOptions('mcpRun', plan), tasks }), budget, {
+        maxWaitMs: MAX_TRIAL_SECONDS * 1_000,
+        onProgress: (line) => call.reportProgress(lastPlainLine(line), MAX_TRIAL_SECONDS),
+        signal: call.signal,
+      });
       return showRun(project, key, { call, warnings });
     },
   }),
@@ -190,6 +194,8 @@ async function revert(name: string, { session }: Call) {
   return withWarnings({ data, text: `${taskId} is ${state}\nNext: ${next}` }, [...warnings, ...added.warnings]);
 }
 
+/** How long a start waits for the `setup` of its base. Some clients give up on a call after a minute. */
+const MAX_TRIAL_SECONDS = 45;
 /** An upper bound for progress notifications. */
 const MAX_VERIFY_SECONDS = 3_600;
 /** Progress notifications keep clients from timing out. */

@@ -1,13 +1,13 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { followTrial, startBaseTrial } from '#runs/planning/base-trial.ts';
-import { trialOrderOf } from '#runs/planning/check-search.ts';
+import { startPlanTrial, tryPlan } from '#runs/host/plan-trial.ts';
+import { followTrial } from '#runs/planning/base-trial.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import { repeatOpenTrial, settleRun, withOpenTrial } from '#runs/planning/open-trial.ts';
 import { withCommands } from '#runs/planning/plan-file.ts';
-import { planRun } from '#runs/prepare/plan.ts';
+import { type PlanOptions, planRun } from '#runs/prepare/plan.ts';
 import { verifyOnce } from '#runs/result/verify-commit.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { eventually } from '../../../support/process/harness.ts';
@@ -47,9 +47,9 @@ async function planned(files: Record<string, string>, request: GoalRequest = {})
   const context = bench.context({ environment: { ...process.env, PATH: `${bench.out}/bin:${process.env.PATH}` } });
   const answer = { tasks: [{ id: 'a', prompt: 'Do it.' }] };
   const plan = await draftPlan({ ...bench.request([answer]), ...request }, context);
-  const runOf = (text: string) => planRun({ name: 'plan.yaml', text }, BOOTSTRAP_DEFAULTS, context);
-  const start = async (text = plan.text) =>
-    startBaseTrial(trialOrderOf(await runOf(text), plan.choices), { ...context, onPhase: () => undefined }, context);
+  const runOf = (text: string, options: Partial<PlanOptions> = {}) =>
+    planRun({ name: 'plan.yaml', text }, { ...BOOTSTRAP_DEFAULTS, ...options }, context);
+  const start = async (text = plan.text) => startPlanTrial(await runOf(text), { location: 'here' }, context);
   const calls = () => (bench.read('calls') ?? '').split('\n').slice(0, -1);
   return { bench, calls, context, plan, runOf, start };
 }
@@ -162,6 +162,37 @@ test.each([
   const verdict = await trial.ended.finally(trial.stop);
   expect([verdict.kind, calls()]).toEqual([kind, expected.map((call) => `npm ${call}`)]);
   expect(verdict.choices.map(({ value }) => value)).toEqual(commands);
+  expect(bench.state()).toEqual(before);
+});
+
+const OWN_FILE = 'workspace: worktree\nexecutor: "exec: true"\nverify: npm test\ntasks: [{ id: a, prompt: a }]';
+
+test.each([
+  { why: 'a plan', changeable: ['setup', 'verify'] },
+  { why: 'a plan without its comment', edit: (text: string) => text.replace(/^# Detected.*\n/m, ''), changeable: [] },
+  { why: 'a plan whose run has a flag', options: { verify: 'npm test' }, changeable: ['setup'] },
+  { why: "the user's own file", edit: () => OWN_FILE },
+  { why: "a model's tasks", edit: () => OWN_FILE, options: { areCommandsGuessed: true }, changeable: ['verify'] },
+  {
+    why: "a model's tasks with a command that is not the detected one",
+    edit: () => OWN_FILE,
+    options: { areCommandsGuessed: true, verify: 'true' },
+  },
+] as const)('the commands that a trial may change in $why', async ({ changeable, edit = String, options }) => {
+  const { plan, runOf } = await planned(WITH_CI);
+  const { untried } = await runOf(edit(plan.text), options);
+  expect(untried?.choices.map(({ what }) => what)).toEqual(changeable);
+});
+
+test('a caller that cannot wait for a slow setup gets a run on trial, and one that gives up leaves nothing', async () => {
+  const { bench, context, plan, runOf } = await planned({}, { setup: 'exec sleep 600' });
+  const [run, before] = [await runOf(plan.text), bench.state()];
+  const tried = await tryPlan(run, { location: 'here', maxWaitMs: 0 }, context);
+  await tried.trial.stop();
+  expect(tried.run.settings.trial).toMatchObject({ provisional: [] });
+  const abort = new AbortController();
+  const options = { location: 'here', onProgress: () => abort.abort(), signal: abort.signal } as const;
+  await expect(tryPlan(run, options, context)).rejects.toMatchObject({ code: 'STOPPED' });
   expect(bench.state()).toEqual(before);
 });
 

@@ -35,6 +35,7 @@ test('a new plan is a readable task file', () => {
   ).toBe(`# Edit this plan as you like. To run it from a file: raft-manager run plan.yaml
 # To leave out a part, remove it from "goal" and "specification" too, or the tester has it built.
 # The run uses the installed client; "executor:" or --executor chooses another.
+# Detected: setup, verify. By this line, a run may correct what fails, and add checks of CI that pass.
 
 goal: Sell roses
 
