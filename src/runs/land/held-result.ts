@@ -120,6 +120,16 @@ function joinNotices(notices: readonly (string | undefined)[]): string | undefin
   return clip(notices.filter((notice) => notice !== undefined).join('. '), MAX_NOTE_CHARS) || undefined;
 }
 
+interface VerifyOptions {
+  /**
+   * A `trial` is expected to fail at times, so its failure is not shown. Files that have passed in this run pass at once,
+   * except in a `comparison` with a failure, whose cause may be the machine.
+   */
+  readonly purpose?: 'comparison' | 'trial';
+  /** Set for a trial that runs beside others. It prints nothing, is not repeated after a failure, and also stops on this signal. */
+  readonly beside?: AbortSignal | undefined;
+}
+
 export class HeldResult {
   readonly port: LandingPort;
   readonly place: RunPlace;
@@ -197,27 +207,12 @@ export class HeldResult {
     this.#options.onEvent({ type: 'verify-output', text: `${line}\n` });
   }
 
-  /**
-   * Verifies `commit` with the commands of `task`. A `trial` is expected to fail at times, so its failure is not shown.
-   * One that runs `beside` others prints nothing, is not repeated after a failure, and also stops on that signal. Files that
-   * have passed in this run pass at once, except in a `comparison` with a failure, whose cause may be the machine.
-   *
-   * @throws SwarmError STOPPED after the signal.
-   */
-  async verify(
-    commit: string,
-    task: TaskSpec,
-    purpose?: 'comparison' | { readonly beside: AbortSignal | undefined },
-  ): Promise<CommitVerdict> {
-    const trial = purpose === 'comparison' ? undefined : purpose;
+  /** Verifies `commit` with the commands of `task`. @throws SwarmError STOPPED after the signal. */
+  async verify(commit: string, task: TaskSpec, { beside, purpose }: VerifyOptions = {}): Promise<CommitVerdict> {
     const { environment, onEvent, place, stateDir, trialJobs, verifyJobs } = this.#options;
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the result: ${lacking}`);
-    const signal = AbortSignal.any([
-      this.#options.signal,
-      this.#queue.signal,
-      ...(trial?.beside ? [trial.beside] : []),
-    ]);
+    const signal = AbortSignal.any([this.#options.signal, this.#queue.signal, ...(beside ? [beside] : [])]);
     const onOutput = (text: string): void => onEvent({ type: 'verify-output', text, isCheck: true });
     const { show: onWait } = hostWaitOptions(this.#options);
     const verdict = await this.port.verifyCommit(commit, {
@@ -231,9 +226,9 @@ export class HeldResult {
       stateDir,
       task,
       verifyJobs,
-      ...(trial?.beside && { isOnce: true, onOutput: () => undefined, verifyJobs: trialJobs }),
+      ...(beside && { isOnce: true, onOutput: () => undefined, verifyJobs: trialJobs }),
     });
-    if (verdict.kind === 'failed' && trial === undefined) onEvent({ type: 'verify-failed', output: verdict.output });
+    if (verdict.kind === 'failed' && purpose !== 'trial') onEvent({ type: 'verify-failed', output: verdict.output });
     return verdict;
   }
 

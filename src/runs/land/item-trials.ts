@@ -79,7 +79,7 @@ async function findFailure(
   { beside, checks }: { readonly beside: AbortSignal | undefined; readonly checks: readonly TaskSpec[] },
 ): Promise<string | undefined> {
   for (const check of checks) {
-    const verdict = await held.verify(commit, check, { beside });
+    const verdict = await held.verify(commit, check, { purpose: 'trial', beside });
     if (verdict.kind === 'failed') return verdict.reason;
   }
   return undefined;

@@ -69,7 +69,7 @@ export async function verifyTarget(
     return await result.verify(
       target,
       check.worktree ? { ...check, worktree: { ...check.worktree, base: target } } : check,
-      'comparison',
+      { purpose: 'comparison' },
     );
   } catch (error) {
     if (!(error instanceof SwarmError) || error.details.outage !== 'sandbox') throw error;
@@ -85,7 +85,7 @@ export async function needsWork(result: HeldResult, check: TaskSpec): Promise<bo
   if (start === undefined) return false;
   result.say('verifying the commit at which the run started');
   return (
-    (await result.verify(start, check, 'comparison')).kind === 'failed' &&
+    (await result.verify(start, check, { purpose: 'comparison' })).kind === 'failed' &&
     (await verdictBefore(result, check)) === 'passed'
   );
 }
@@ -94,7 +94,7 @@ async function verdictBefore(result: HeldResult, check: TaskSpec): Promise<'pass
   const before = await resultBeforeUpdates(result);
   if (before === undefined) return 'unknown';
   result.say('verifying the result as it was before the update');
-  return (await result.verify(before, check, 'comparison')).kind;
+  return (await result.verify(before, check, { purpose: 'comparison' })).kind;
 }
 
 /** The commit at which the first run of the result started. Undefined if git no longer has it. */
