@@ -1,0 +1,70 @@
+/**
+ * The names by which users know the items of a backlog. An id such as `item-12` is for models, JSON and the log. Every surface
+ * shows `#12` instead, and commands accept it.
+ */
+
+import { parseIssueSource } from '#base/values/issue-source.ts';
+import { shellWord } from '#base/values/shell-word.ts';
+import { type ItemJson, replaceWords } from '#domain/item/item.ts';
+
+/** All items of a backlog. The name of one depends on the others, from which it must differ. */
+export type NamedItems = readonly (Pick<ItemJson, 'id' | 'source'> & Partial<Pick<ItemJson, 'tasks'>>)[];
+
+const NUMBERED_ID = /^item-(\d+)$/;
+
+/**
+ * The name of the item `id`, as plain text: `#12` for an issue or a numbered ticket, and otherwise the id, such as `APP-7`. Items
+ * with the same number are `acme/app#12` and `ticket-12`. GitHub would link any `#12` to an issue, so text for it must be escaped.
+ */
+export function nameItem(id: string, items: NamedItems = []): string {
+  return nameAll(items).get(id) ?? shortNameOf({ id });
+}
+
+/** `text`, such as the words of an agent, with the names of `items` in place of their ids. */
+export function withItemNames(text: string, items: NamedItems = []): string {
+  return items.length === 0 ? text : replaceWords(text, nameAll(items));
+}
+
+/** `RUN/#12`: the name of an item among those of all runs. */
+export function nameItemInRun(runId: string, id: string, items: NamedItems = []): string {
+  return `${runId}/${nameItem(id, items)}`;
+}
+
+/**
+ * The argument that names an item in a printed command: `RUN/12`, because zsh can take `#` for a pattern. If a task has that
+ * number as its id, or the name has a repository, it is the full name in quotes.
+ */
+export function formatItemArgument(runId: string, id: string, items: NamedItems = []): string {
+  const name = nameItem(id, items);
+  const short = name.replace(/^#/, '');
+  const isTaken = items.some((item) => item.tasks?.includes(short) || (item.id === short && item.id !== id));
+  return shellWord(`${runId}/${isTaken ? name : short}`);
+}
+
+/** The items that a user may mean by `name`: an id, a name, or a number. Several have the same number. */
+export function findNamedItems<Item extends NamedItems[number]>(name: string, items: readonly Item[]): readonly Item[] {
+  const exact = items.find(({ id }) => id === name) ?? items.find((item) => longNameOf(item) === name);
+  return exact ? [exact] : items.filter((item) => [name, `#${name}`].includes(shortNameOf(item)));
+}
+
+const namesOfLists = new WeakMap<NamedItems, ReadonlyMap<string, string>>();
+
+/** The names of `items` by their ids. They are computed once for a list, because a report asks for them in every row. */
+function nameAll(items: NamedItems): ReadonlyMap<string, string> {
+  const known = namesOfLists.get(items);
+  if (known !== undefined) return known;
+  const names = new Map<string, string>();
+  for (const [name, group] of Map.groupBy(items, shortNameOf))
+    for (const item of group) names.set(item.id, group.length > 1 ? longNameOf(item) : name);
+  namesOfLists.set(items, names);
+  return names;
+}
+
+function shortNameOf({ id, source }: NamedItems[number]): string {
+  const issue = parseIssueSource(source);
+  return issue === undefined ? id.replace(NUMBERED_ID, '#$1') : `#${issue.number}`;
+}
+
+function longNameOf({ id, source }: NamedItems[number]): string {
+  return source ?? id.replace(NUMBERED_ID, 'ticket-$1');
+}
