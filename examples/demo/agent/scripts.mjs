@@ -16,7 +16,7 @@ const discount = {
     await write('discount', 'src/total.js');
     await write('discount', 'test/discount.test.js');
     await runTests('test/discount.test.js');
-    done('total() takes a discount code, and throws for an unknown one.', 'Apply discount codes (#1)');
+    done('total() takes a discount code, and throws for an unknown one.', 'Apply discount codes (ticket 1)');
   },
   async secondPass() {
     await say('A form sends an empty code if the customer has none.');
@@ -40,7 +40,7 @@ const tax = {
     await write('tax', 'test/tax.test.js');
     await runTests('test/tax.test.js');
     await waitFor('discount-merged');
-    done('total() takes a tax rate.', 'Add sales tax to the total (#2)');
+    done('total() takes a tax rate.', 'Add sales tax to the total (ticket 2)');
   },
   async secondPass() {
     done(`Without a rate, the total is still ${await call('src/total.js', 'total', ITEMS)}.`);
@@ -64,7 +64,7 @@ const currency = {
     await write('currency', 'src/money.js');
     await write('currency', 'test/currency.test.js');
     await runTests('test/currency.test.js');
-    done('formatMoney() takes a currency code.', 'Format amounts in other currencies (#3)');
+    done('formatMoney() takes a currency code.', 'Format amounts in other currencies (ticket 3)');
   },
   async secondPass() {
     done(`Pounds work too: ${await call('src/money.js', 'formatMoney', 123456, 'GBP')}.`);
@@ -87,7 +87,7 @@ const receipt = {
     await write('receipt', 'test/receipt.test.js');
     await runTests('test/receipt.test.js');
     await write('readme', 'README.md');
-    done('receipt() lists the items and the total, and the README has the options.', 'Add a receipt (#4, #5)');
+    done('receipt() lists the items and the total, and the README has the options.', 'Add a receipt');
   },
   async secondPass() {
     await call('src/receipt.js', 'receipt', []);
@@ -98,8 +98,8 @@ const receipt = {
     const numbersIn = (diff) => diff.match(/^\d+(?= [-+])/gm).join();
     verdict({
       commits: [
-        { message: 'Print an itemized receipt (#4)', items: ['item-4'], lines: numbersIn(code.join('')) },
-        { message: 'Document discounts, tax and currencies (#5)', items: ['item-5'], lines: numbersIn(readme) },
+        { message: 'Print an itemized receipt (ticket 4)', items: ['item-4'], lines: numbersIn(code.join('')) },
+        { message: 'Document discounts, tax and currencies (ticket 5)', items: ['item-5'], lines: numbersIn(readme) },
       ],
     });
   },

@@ -7,7 +7,7 @@ import type { PlannedPart } from '#domain/item/division.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { openInspector } from '../../checks/held/screen.ts';
 import { Objects } from '../../git/objects.ts';
-import type { ReferencedItem } from '../../worktree/commit/closing-keywords.ts';
+import { type ReferencedItem, withTicketReferences } from '../../worktree/commit/closing-keywords.ts';
 import {
   cleanMessage,
   finalMessage,
@@ -69,8 +69,9 @@ export async function openPartChecks(
   const trailer = taskTrailer(worktree.place.run, bareId(task.id));
   const select = (ids: readonly string[] = []) => items.filter(({ id }) => ids.includes(id));
   const checkMessage = async (proposed: string, { marks, own, served }: Naming): Promise<Checked> => {
+    const named = withTicketReferences(shortenPaths(proposed), items);
     let checked: Checked = '';
-    for (const form of listReferringForms(partMessage(shortenPaths(proposed), { whole }), select(own))) {
+    for (const form of listReferringForms(partMessage(named, { whole }), select(own))) {
       const draft = withRefs(form, select(served));
       checked = (await runHooks?.(finalMessage(draft, marks))) ?? draft;
       if (typeof checked === 'string') break;

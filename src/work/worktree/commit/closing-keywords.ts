@@ -82,6 +82,13 @@ export function closingOnlyOwn(message: string, scope: IssueScope): string {
   return withoutClosing(message, (repository = '', number) => named.has(number) && text.includes(repository));
 }
 
+/** `message` with `ticket 12` for each `#12` that means a ticket among `items`, because a forge would link it to an unrelated issue. */
+export function withTicketReferences(message: string, items: readonly TaskItem[] = []): string {
+  return message.replace(/(?<![\w/&.-])(?:[Tt]icket )?#(\d+)\b/g, (reference, number: string) =>
+    items.some(({ id, source }) => id === `item-${number}` && source === undefined) ? `ticket ${number}` : reference,
+  );
+}
+
 /** Whether `message` says that it does only a part of the issue from which the task was imported. */
 export function saysPartOf(message: string, { source }: IssueScope): boolean {
   const issue = parseIssueSource(source);

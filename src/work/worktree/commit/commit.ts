@@ -23,7 +23,7 @@ import { changeRecord, readRecord, type WorktreeRecord } from '../record/record.
 import type { Refusal } from '../record/refusal.ts';
 import { taskTrailer } from '../record/task-commits.ts';
 import { ownStart } from '../record/task-start.ts';
-import { closingOnlyOwn, listCommittedItems } from './closing-keywords.ts';
+import { closingOnlyOwn, listCommittedItems, withTicketReferences } from './closing-keywords.ts';
 import {
   asSubject,
   type CommitSubject,
@@ -161,7 +161,7 @@ async function commitStaged(
   const isPublished = earlier?.id === tip && own.length === 0;
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
   const shortenPaths = pathShortener(worktree.place.repository, process.env.HOME);
-  const chosen = shortenPaths(chooseMessage({ ...options, state, earlier, own }));
+  const chosen = withTicketReferences(shortenPaths(chooseMessage({ ...options, state, earlier, own })), task.items);
   const isUndone = await undoUnchecked(worktree, { own, trailer, message: chosen });
   const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
   const forms = listReferringForms(chosen, listCommittedItems(task)).map((form) => finalMessage(form, trailer));
