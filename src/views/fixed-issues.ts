@@ -7,6 +7,7 @@ import { listIssueTries } from '#domain/item/issue-try.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { TaskJson } from '#domain/task/task.ts';
+import { nameItem } from './item-names.ts';
 
 /** The `gh` commands that apply `verb` to the issues with these sources: one for each repository. */
 export function formatIssueCommands(
@@ -31,7 +32,11 @@ export function describeReading(
 ): readonly string[] {
   const continued = items.flatMap(({ id, run, tasks }) => (run !== undefined && tasks.length > 0 ? id : []));
   const failure = error === undefined ? [] : [`the issues could not be read again before the landing: ${error}`];
-  return [...changes.flatMap(({ item, text }) => (continued.includes(item) ? [] : text)), ...failure];
+  const lines = changes.flatMap(({ item, text }) => {
+    const source = items.find(({ id }) => id === item)?.source ?? item;
+    return continued.includes(item) ? [] : text.replace(source, nameItem(item, items));
+  });
+  return [...lines, ...failure];
 }
 
 /** The advice to close the fixed issues that GitHub will not close: those on a local branch, or in a pull request for another branch than the default one. */

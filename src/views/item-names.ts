@@ -5,7 +5,8 @@
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { shellWord } from '#base/values/shell-word.ts';
-import { type ItemJson, replaceWords } from '#domain/item/item.ts';
+import type { PlannedCriterion } from '#domain/goal/goal.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 
 /** All items of a backlog. The name of one depends on the others, from which it must differ. */
 export type NamedItems = readonly (Pick<ItemJson, 'id' | 'source'> & Partial<Pick<ItemJson, 'tasks'>>)[];
@@ -20,9 +21,46 @@ export function nameItem(id: string, items: NamedItems = []): string {
   return nameAll(items).get(id) ?? shortNameOf({ id });
 }
 
-/** `text`, such as the words of an agent, with the names of `items` in place of their ids. */
+/** `text`, such as the words of an agent, with the names of `items` in place of their ids. An id that a task has too stays. */
 export function withItemNames(text: string, items: NamedItems = []): string {
-  return items.length === 0 ? text : replaceWords(text, nameAll(items));
+  const names = nameAll(items);
+  return replaceIds(text, (id) => (names.has(id) && !hasTask(items, id) ? names.get(id) : undefined));
+}
+
+/**
+ * `text` with what `replace` returns for each word that may be an id. Such a word ends in a number, since `export` or `1` may mean
+ * something else in a sentence. It does not follow a slash, as it would in a path, a branch or a command.
+ */
+export function replaceIds(text: string, replace: (id: string) => string | undefined): string {
+  return text.replace(/\/?\w(?:[\w.-]*\w)?/g, (word) => (/^[a-z].*\d$/i.test(word) && replace(word)) || word);
+}
+
+/** The fields that have words for people, in a task, a plan or a row of a report. Ids, paths and commands are in others. */
+const PROSE_FIELDS: ReadonlySet<string> = new Set([
+  ...['acceptance', 'activityText', 'answer', 'assumptions', 'concerns', 'evidence', 'goal', 'label', 'notes'],
+  ...['notice', 'notices', 'outcome', 'output', 'prompt', 'reason', 'result', 'summary', 'text', 'title'],
+  'waitReason',
+]);
+
+/** A copy of plain `data` for display, with the names of `items` in all its prose. */
+export function withItemNamesIn<Data>(data: Data, items: NamedItems = []): Data {
+  return items.length === 0 ? data : mapProse(data, (text) => withItemNames(text, items));
+}
+
+/** A copy of plain `data` in which `change` has rewritten each text of the `PROSE_FIELDS`, at any depth. */
+export function mapProse<Data>(data: Data, change: (text: string) => string): Data {
+  const visit = (value: unknown, field: string): unknown => {
+    if (typeof value === 'string') return PROSE_FIELDS.has(field) ? change(value) : value;
+    if (Array.isArray(value)) return value.map((one) => visit(one, field));
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, visit(one, key)]));
+  };
+  return visit(data, '') as Data;
+}
+
+/** The items among the criteria of a plan. */
+export function listPlannedItems(criteria: readonly PlannedCriterion[] = []): NamedItems {
+  return criteria.flatMap(({ coveredBy: tasks = [], id, item }) => (item === undefined ? [] : { id, tasks, ...item }));
 }
 
 /** `RUN/#12`: the name of an item among those of all runs. */
@@ -37,7 +75,7 @@ export function nameItemInRun(runId: string, id: string, items: NamedItems = [])
 export function formatItemArgument(runId: string, id: string, items: NamedItems = []): string {
   const name = nameItem(id, items);
   const short = name.replace(/^#/, '');
-  const isTaken = items.some((item) => item.tasks?.includes(short) || (item.id === short && item.id !== id));
+  const isTaken = hasTask(items, short) || (short !== id && nameAll(items).has(short));
   return shellWord(`${runId}/${isTaken ? name : short}`);
 }
 
@@ -45,6 +83,10 @@ export function formatItemArgument(runId: string, id: string, items: NamedItems 
 export function findNamedItems<Item extends NamedItems[number]>(name: string, items: readonly Item[]): readonly Item[] {
   const exact = items.find(({ id }) => id === name) ?? items.find((item) => longNameOf(item) === name);
   return exact ? [exact] : items.filter((item) => [name, `#${name}`].includes(shortNameOf(item)));
+}
+
+function hasTask(items: NamedItems, id: string): boolean {
+  return items.some(({ tasks }) => tasks?.includes(id));
 }
 
 const namesOfLists = new WeakMap<NamedItems, ReadonlyMap<string, string>>();

@@ -10,6 +10,7 @@ import { hasState, type ItemState, isClaimed, itemState, ownState, takesFollowUp
 import type { RunJson } from '#domain/run/run.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { findingRating } from './finding-text.ts';
+import { formatItemArgument, type NamedItems, nameItem, withItemNamesIn } from './item-names.ts';
 import { proofText } from './proof-text.ts';
 import type { ReportRow } from './report-row.ts';
 import type { ItemWait } from './waiting-items.ts';
@@ -70,20 +71,21 @@ export function listItemRows({
   items,
   runId,
 }: Readonly<{ items: readonly ReportedItem[]; runId: string }>): readonly ReportRow[] {
+  const all = items.map(({ item }) => item);
   const commands = items.map(({ wait }) => wait?.command);
   const rank = ({ wait }: ReportedItem): number => (wait ? commands.indexOf(wait.command) : -1);
   const sorted = items.toSorted(
     (one, other) => STATES.indexOf(one.item.state) - STATES.indexOf(other.item.state) || rank(one) - rank(other),
   );
   const titled = sorted.filter(({ item }) => hasState(item, 'done')).slice(0, MAX_DONE_TITLES);
-  return sorted.map((reported, at) => {
+  const rows = sorted.map((reported, at) => {
     const { findings, item, needsUser } = reported;
     const { commits, id, run = runId, state, title } = item;
-    const notes = listNotes(reported, { next: sorted[at + 1], runId });
+    const notes = listNotes(reported, { all, next: sorted[at + 1], runId });
     const hasGap = hasState(item, 'done') && findings.some(isGap);
     const isRejected = state === 'unmet' && itemState(item).evidence !== undefined;
     return {
-      label: id,
+      label: nameItem(id, all),
       text: title,
       outcome: { state, text: outcomeText(reported) + (hasGap ? ', with a gap' : '') },
       ...present({ evidence: explainItem(item) }),
@@ -94,6 +96,7 @@ export function listItemRows({
       ...describeDetails(reported),
     };
   });
+  return withItemNamesIn(rows, all);
 }
 
 /** The fields of an item's row that a page shows apart from its notes, or links to. */
@@ -123,19 +126,20 @@ export function explainItem(item: ItemJson): string | undefined {
 /** The further lines of an item's row. It leaves what it waits for to the `next` item, if that waits for the same. */
 function listNotes(
   { findings, item, wait }: ReportedItem,
-  { next, runId }: { readonly next: ReportedItem | undefined; readonly runId: string },
+  { all, next, runId }: { readonly all: NamedItems; readonly next: ReportedItem | undefined; readonly runId: string },
 ): readonly string[] {
   return [
-    ...(item.needs === undefined || hasState(item, 'reverted') ? [] : [`needs ${formatNeeds(item)}`]),
+    ...(item.needs === undefined || hasState(item, 'reverted') ? [] : [`needs ${formatNeeds(item, all)}`]),
     ...findings.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
     ...(item.pullRequest === undefined ? [] : [item.pullRequest]),
     ...(wait && wait.command !== next?.wait?.command ? [wait.reason, `${wait.purpose}: ${wait.command}`] : []),
-    ...listAdvice(item, runId),
+    ...listAdvice(item, formatItemArgument(item.run ?? runId, item.id, all)),
   ];
 }
 
-function listAdvice(item: ItemJson, runId: string): readonly string[] {
-  const command = `raft-manager task follow-up ${item.run ?? runId}/${item.id}`;
+/** `argument` names the item in a command. */
+function listAdvice(item: ItemJson, argument: string): readonly string[] {
+  const command = `raft-manager task follow-up ${argument}`;
   if (hasState(item, 'open')) return [`to continue: ${command} "ANSWER"`];
   const acceptance = item.damage ? [`to take it with what was found: ${command} ${ACCEPTING_ANSWER}`] : [];
   if (hasState(item, 'left-out', 'taken-out')) return [`to try again: ${command} "TEXT"`, ...acceptance];
@@ -162,15 +166,18 @@ export function outcomeText({ hasLandedEarly, item, wait }: ReportedItem): strin
 }
 
 /** Why an item without commits has none, as a clause. */
-export function whyNoCommit(item: ItemJson): string {
-  const { needs, of, state } = item;
-  if (needs !== undefined && state === 'done') return `it has no commit, because ${formatNeeds(item)} does its work`;
-  return `it has no commit, and ${state === 'duplicate' ? `is a duplicate of ${of}` : `its state is ${state}`}`;
+export function whyNoCommit(item: ItemJson, all: NamedItems): string {
+  const { needs, of = '', state } = item;
+  if (needs !== undefined && state === 'done')
+    return `it has no commit, because ${formatNeeds(item, all)} does its work`;
+  return `it has no commit, and ${state === 'duplicate' ? `is a duplicate of ${nameItem(of, all)}` : `its state is ${state}`}`;
 }
 
-/** The commits that an item needs, such as `groundwork (1a2b3c4d), item-3 (5e6f7a8b)`. */
-function formatNeeds({ needs = [] }: ItemJson): string {
-  return [...new Set(needs.map((one) => `${one.item ?? 'groundwork'} (${formatCommits([one])})`))].join(', ');
+/** The commits that an item needs, such as `groundwork (1a2b3c4d), #3 (5e6f7a8b)`. */
+function formatNeeds({ needs = [] }: ItemJson, all: NamedItems): string {
+  return [...new Set(needs.map((one) => `${nameItem(one.item ?? 'groundwork', all)} (${formatCommits([one])})`))].join(
+    ', ',
+  );
 }
 
 /** The abbreviated ids of an item's commits. */

@@ -3,6 +3,7 @@
 import type { TaskSpec } from '#domain/commands/command.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { ArchivedFiles } from '#domain/task/worktree.ts';
+import type { NamedItems } from './item-names.ts';
 
 export type LandingOutcome = LandingFacts & ((Delivery & { readonly tally: Tally }) | Observation);
 
@@ -16,6 +17,8 @@ export type LandingActor = 'host' | 'stand-in' | 'returned' | 'user';
 export interface LandingFacts {
   readonly by: LandingActor;
   readonly run: Pick<RunJson, 'id' | 'into'>;
+  /** The items of a backlog, by whose names the lines call them. */
+  readonly backlogItems?: NamedItems | undefined;
   /** The result branch. */
   readonly result: string;
   /** The target of this landing, which may differ from the one that the run stores. */

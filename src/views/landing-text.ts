@@ -6,6 +6,7 @@ import { hasState, itemState, landsWithRun } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { namesText } from './evidence-text.ts';
 import { DUE_TESTS } from './goal-report.ts';
+import { nameItem, withItemNames } from './item-names.ts';
 import type {
   BaseRefusal,
   LandingFacts,
@@ -57,7 +58,8 @@ export function landingLines(outcome: LandingOutcome, form: Form = 'long'): stri
   const { by, follow, kind, notices } = outcome;
   const toFollow = by === 'user' && kind === 'proposed' && follow !== undefined ? [`to follow it: ${follow}`] : [];
   const before = [...reconciledLines(outcome), ...notices, ...earlyLandingLines(outcome)];
-  return [...before, ...outcomeLines(outcome, form), ...lateSetupLines(outcome), ...toFollow];
+  const own = [...before, ...outcomeLines(outcome, form)].map((line) => withItemNames(line, outcome.backlogItems));
+  return [...own, ...lateSetupLines(outcome), ...toFollow];
 }
 
 /** The message of the error with which `land` fails. Unlike a report, it starts with the outcome. */
@@ -70,12 +72,12 @@ export function notLandedText(outcome: LandingOutcome): string {
   ];
   // The error code follows the last line, which must therefore not be a command to copy.
   if (['blocked', 'mismatched', 'proposed'].includes(outcome.kind)) lines.push(`the work stays on ${outcome.result}`);
-  return `run ${outcome.run.id} did not land: ${lines.join('\n')}`;
+  return `run ${outcome.run.id} did not land: ${withItemNames(lines.join('\n'), outcome.backlogItems)}`;
 }
 
 /** The sentence that the log keeps about a failed landing. */
 export function landingError(outcome: Failed): string {
-  const [reason] = explain(outcome);
+  const reason = withItemNames(explain(outcome)[0], outcome.backlogItems);
   return {
     branch: `${outcome.target.into} was not updated: ${reason}`,
     open: `failed to open a ${requestName(outcome.target.pullRequest)}: ${reason}`,
@@ -94,7 +96,8 @@ function verdictDoubt(goal: RunJson['goal']): string {
     (item) =>
       itemState(item).delivery === 'to-take-out' || (hasState(item, 'unmet') && item.commits && landsWithRun(item)),
   );
-  if (unmet.length > 0) return `the result has work on the unmet ${namesText(unmet.map(({ id }) => id))}`;
+  if (unmet.length > 0)
+    return `the result has work on the unmet ${namesText(unmet.map(({ id }) => nameItem(id, goal?.items)))}`;
   if (goal?.check == null) return 'the goal was not checked';
   if (!goal.criteria.every(isPassing)) return 'the goal was not met in its latest check';
   return `the goal was met in ${goal.check.commit.slice(0, 12)}, but the result has changed since`;
@@ -168,8 +171,9 @@ function emptyText({ backlog, landedPart }: OutcomeOf<'empty'>): string {
 }
 
 /** The sentence that the log keeps about the items whose work is in no pull request. Undefined if there are none. */
-export function itemProposalError({ items }: OutcomeOf<'proposed'>): string | undefined {
-  return items?.failures.length ? ['some work was not proposed:', ...items.failures].join('\n  ') : undefined;
+export function itemProposalError({ backlogItems, items }: OutcomeOf<'proposed'>): string | undefined {
+  if (!items?.failures.length) return undefined;
+  return withItemNames(['some work was not proposed:', ...items.failures].join('\n  '), backlogItems);
 }
 
 function itemProposalLines(outcome: OutcomeOf<'proposed'>): readonly Line[] {

@@ -22,6 +22,7 @@ import {
   isUrgentFinding,
 } from './finding-text.ts';
 import { messagedTasks, plainCriteria } from './goal-report.ts';
+import { listPlannedItems, type NamedItems, nameItem, withItemNames, withItemNamesIn } from './item-names.ts';
 import { describeEvidence, formatCommits, listItemRows } from './item-report.ts';
 import { unprovenText } from './proof-text.ts';
 import { deriveReport, type Fact, type Report, type ReportContext } from './report-facts.ts';
@@ -92,7 +93,7 @@ export function writeLongReport(report: Report): LongReport {
   const [shownNotes, foldedNotes] = notes.length > MAX_UNFOLDED_NOTES ? [[], notes] : [notes, []];
   const rows = listItemRows(report);
   const exempt = plainCriteria(goal).filter(({ isExempt }) => isExempt);
-  return {
+  const long = {
     open: section(
       'open-items',
       'items that need you',
@@ -141,6 +142,7 @@ export function writeLongReport(report: Report): LongReport {
       ...fold('changes', (count) => `${counted(count, 'decision')} of the planner`, planChanges(tasks)),
     ],
   };
+  return withItemNamesIn(long, goal?.items);
 }
 
 /** All sections, with the totals of the evidence, for a surface that shows the evidence of each task elsewhere. */
@@ -160,7 +162,11 @@ export function reportSections(
  * The verdicts of a task that is a check, and the findings that a task has raised or answered last, with their state in the run
  * of `runTasks`. A parked check also has all open findings, because the decision on it covers them.
  */
-export function taskSections(task: ReportedTask, runTasks: readonly ReportedTask[] = []): readonly ReportSection[] {
+export function taskSections(
+  task: ReportedTask,
+  runTasks: readonly ReportedTask[] = [],
+  items: NamedItems = [],
+): readonly ReportSection[] {
   const findings = new Map(findingsOfTask(task).map((one) => [one.id, one]));
   const coversRun = task.role === 'tester' && task.state === 'parked';
   for (const one of collectFindings(runTasks)) {
@@ -168,11 +174,12 @@ export function taskSections(task: ReportedTask, runTasks: readonly ReportedTask
       findings.set(one.id, one);
   }
   const sorted = byImportance([...findings.values()]);
-  return [
+  const sections = [
     ...section('criteria', 'criteria', (task.result?.check?.criteria ?? []).map(criterionRow)),
     ...section('defects', 'open findings', sorted.filter(isOpenFinding).map(findingRow)),
     ...section('closed', 'closed findings', sorted.filter((one) => !isOpenFinding(one)).map(findingRow)),
   ];
+  return withItemNamesIn(sections, items);
 }
 
 /** A list with only its first `limit` rows and the urgent ones. Its heading says if it has lost any. Changes for existing users are release notes, and all stay. */
@@ -191,12 +198,16 @@ export function formatRow(row: ReportRow): string {
   return `${mark === undefined ? '' : `[${mark}] `}${label === undefined ? '' : `${label}: `}${text}${commits ? ` (${formatCommits(commits.list)})` : ''}`;
 }
 
-/** A criterion of a plan, with what the planner says about an item that needs no task. */
-export function describeCriterion({ area, id, item, text }: PlannedCriterion): ReportRow {
-  const { is, of, reason } = item?.outcome ?? {};
-  const claim =
-    is && ` (${is.replace('-', ' ')}${is === 'duplicate' ? ` of ${of}` : ''}${reason ? `: ${reason}` : ''})`;
-  return { label: area === undefined ? id : `${id} (${area})`, text: text + (claim ?? '') };
+/** The criteria of a plan, with what the planner says about the items that need no task. */
+export function describeCriteria(criteria: readonly PlannedCriterion[]): readonly ReportRow[] {
+  const items = listPlannedItems(criteria);
+  return criteria.map(({ area, id, item, text }) => {
+    const { is, of, reason } = item?.outcome ?? {};
+    const claim =
+      is && ` (${is.replace('-', ' ')}${is === 'duplicate' ? ` of ${of}` : ''}${reason ? `: ${reason}` : ''})`;
+    const name = item === undefined ? id : nameItem(id, items);
+    return { label: area === undefined ? name : `${name} (${area})`, text: text + withItemNames(claim ?? '', items) };
+  });
 }
 
 function findingRow(finding: Finding): ReportRow {

@@ -1,7 +1,7 @@
 /** What the surfaces say about the result of a run. */
 
 import { plain } from '#base/shell/plain-text.ts';
-import { counted, joinWithAnd, listText } from '#base/values/text.ts';
+import { counted, joinWithAnd } from '#base/values/text.ts';
 import { type GoalJson, ROLES } from '#domain/goal/goal.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import { ownState } from '#domain/item/item-state.ts';
@@ -10,7 +10,7 @@ import type { RunJson } from '#domain/run/run.ts';
 import type { StateCounts, TaskJson } from '#domain/task/task.ts';
 import { splitTaskId } from '#domain/task/task-id.ts';
 import type { RevertedTask } from '#domain/task/worktree.ts';
-import { describePendingReverts } from './pending-reverts.ts';
+import { describePendingReverts, nameRevertedWork } from './pending-reverts.ts';
 
 const MAX_NAMED = 3;
 
@@ -59,12 +59,12 @@ export function revertedText(run: RunJson): string | undefined {
   return [...[arrivedText(run) ?? []].flat(), ...describePendingReverts(run)].join('; ') || undefined;
 }
 
-function arrivedText({ id, reverted, revertedTasks = [] }: RunJson): string | undefined {
+function arrivedText({ goal, id, reverted, revertedTasks = [] }: RunJson): string | undefined {
   const runOf = ({ by }: RevertedTask) => splitTaskId(by).run;
   const runs = [...new Set(revertedTasks.map(runOf))];
   const parts = runs.map((run) => {
-    const ids = revertedTasks.filter((task) => runOf(task) === run).map((task) => task.id);
-    return `${listText(ids, MAX_NAMED)} reverted${run === id ? '' : ` in run ${run}`}`;
+    const work = revertedTasks.filter((task) => runOf(task) === run);
+    return `${nameRevertedWork(work, goal?.items, MAX_NAMED)} reverted${run === id ? '' : ` in run ${run}`}`;
   });
   const text = parts.join('; ') || undefined;
   if (reverted?.isDelivered !== false) return text;

@@ -138,14 +138,7 @@ export function joinClaims(...lists: readonly (readonly ItemClaim[] | undefined)
   return latest.size === 0 ? undefined : [...latest.values()].slice(-MAX_ITEMS);
 }
 
-const WORD = /\w(?:[\w.-]*\w)?/g;
-
-/** A text with `replacements` for some of the words that `listWords` finds. */
-export function replaceWords(text: string, replacements: ReadonlyMap<string, string>): string {
-  return text.replace(WORD, (word) => replacements.get(word) ?? word);
-}
-
 /** The words of a text that may be ids of items. */
 export function listWords(text: string): readonly string[] {
-  return text.match(WORD) ?? [];
+  return text.match(/\w(?:[\w.-]*\w)?/g) ?? [];
 }

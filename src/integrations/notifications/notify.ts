@@ -5,6 +5,7 @@ import type { FollowStatus } from '#domain/run/follow.ts';
 import { waitsForPerson } from '#domain/task/decision.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { followSummary, isFollowSettled } from '#views/follow.ts';
+import { type NamedItems, withItemNamesIn } from '#views/item-names.ts';
 import type { FilterSource } from '#work/checks/held/filter.ts';
 import { messageFor, type Notification, type RunEnd } from './message.ts';
 import { type Send, senderTo } from './senders.ts';
@@ -18,6 +19,7 @@ const LAST_RETRY_MS = 10_000;
 /** Notifies the user of the events of a run, each once, in batches. */
 export class Notifier {
   readonly #run: string;
+  readonly #items: NamedItems | undefined;
   readonly #send: Send;
   readonly #openFilter: FilterSource;
   readonly #warn: (line: string) => void;
@@ -36,12 +38,14 @@ export class Notifier {
   constructor(options: {
     /** The display name of the run. */
     readonly run: string;
+    readonly items?: NamedItems;
     readonly startedAt: number;
     readonly send: Send;
     readonly openFilter: FilterSource;
     warn(line: string): void;
   }) {
     this.#run = options.run;
+    this.#items = options.items;
     this.#startedAt = options.startedAt;
     this.#send = options.send;
     this.#openFilter = options.openFilter;
@@ -120,7 +124,7 @@ export class Notifier {
     try {
       const retry = { deadline: this.#deadline, signal: this.#stopRetries.signal };
       const filter = await this.#openFilter();
-      await this.#send(messageFor(this.#run, filter(events), Date.now()), retry);
+      await this.#send(messageFor(this.#run, withItemNamesIn(filter(events), this.#items), Date.now()), retry);
       this.#hasFailed = false;
     } catch (error) {
       if (!this.#hasFailed) this.#warn(`failed to send a notification: ${messageOf(error)}`);
@@ -132,7 +136,7 @@ export class Notifier {
 /** `target`: `desktop` or a URL. Undefined if it is not available. `warn` is called for the first of consecutive failures. */
 export function openNotifier(
   target: string,
-  options: { readonly run: string; readonly openFilter: FilterSource; warn(line: string): void },
+  options: Omit<ConstructorParameters<typeof Notifier>[0], 'send' | 'startedAt'>,
 ): Notifier | undefined {
   const send = senderTo(target);
   if (typeof send !== 'string') return new Notifier({ ...options, send, startedAt: Date.now() });

@@ -8,7 +8,6 @@ import { isFixedItem } from '#domain/item/fixed.ts';
 import { itemState } from '#domain/item/item-state.ts';
 import { type DescribedPull, writeItemMessage } from '#views/closing/item-message.ts';
 import { type MessageContext, writeClosingMessage } from '#views/closing/message.ts';
-import { nameItems } from '#views/closing/names.ts';
 import type { IssueRow } from '#views/closing/table.ts';
 import type { Markup } from '#views/markup.ts';
 import { deriveReport } from '#views/report-facts.ts';
@@ -68,14 +67,14 @@ export function itemTitleOf({ messages }: DescribedPull): string {
 }
 
 function toTableRow(
-  { change, commits, evidence, item, outcome }: IssueRow,
+  { change, commits, evidence, item, name, outcome }: IssueRow,
   { goal, markup, wasMerged }: { readonly goal: GoalJson; readonly markup: Markup; readonly wasMerged: boolean },
 ): ClosingRow {
   const isClosed = isFixedItem(item, goal) && !(wasMerged && itemState(item).delivery === 'landed');
   const closes = isClosed ? markup.issue(item.source) : undefined;
   const cell = (text: string, limit: number): string => markdownProse(text, limit, 'cell');
   const cells = [
-    closes === undefined ? nameItems([item], markup) : `Closes ${closes}`,
+    closes === undefined ? (markup.issue(item.source) ?? markup.text(name)) : `Closes ${closes}`,
     commits,
     cell(change, MAX_CHANGE_CHARS),
     `${outcome && `${markup.strong(cell(outcome, MAX_CHANGE_CHARS))} `}${cell(evidence, MAX_STATEMENT_CHARS)}`,

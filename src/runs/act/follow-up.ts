@@ -12,6 +12,7 @@ import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
 import { TOP_DIRECTORY } from '#domain/task/directory.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { namesText } from '#views/evidence-text.ts';
+import { formatItemArgument, nameItem } from '#views/item-names.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { secretWarning } from '#views/secrets.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
@@ -63,9 +64,9 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
   if (request.id?.includes('/'))
     throw new SwarmError('BAD_INPUT', `invalid id ${request.id}: expected an id without a run`);
   const item = await findItem(project, request.task);
-  // A task may have the id of its only item, which then counts while it takes a follow-up.
+  // A task may have the id of its only item, which then counts while it takes a follow-up. A mere number means the task.
   const task =
-    item && takesFollowUp(item.item)
+    item && takesFollowUp(item.item) && !/^\d+$/.test(bareId(request.task))
       ? undefined
       : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
@@ -118,7 +119,8 @@ function findProposedItem({ run: { record }, task }: FoundTask): string | undefi
       ({ pullRequest, run, tasks }) => pullRequest && !run && tasks.includes(bareId(task.id)),
     ) ?? [];
   if (new Set(own.map(({ pullRequest }) => pullRequest)).size < 2) return own[0]?.id;
-  const remedy = `name one of ${namesText(own.map(({ id }) => id))}, as in: raft-manager task follow-up ${record?.id}/${own[0]?.id} TEXT`;
+  const items = record?.goal?.items;
+  const remedy = `name one of ${namesText(own.map(({ id }) => nameItem(id, items)))}, as in: raft-manager task follow-up ${formatItemArgument(task.runId ?? '', own[0]?.id ?? '', items)} TEXT`;
   throw new SwarmError('WRONG_STATE', `${task.id} has work in several pull requests; ${remedy}`);
 }
 

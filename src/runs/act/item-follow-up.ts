@@ -15,6 +15,7 @@ import { hasState, itemState, takesFollowUp } from '#domain/item/item-state.ts';
 import { hasEnded } from '#domain/run/run.ts';
 import { isRevert } from '#domain/task/reverts.ts';
 import { asBlock } from '#prompts/blocks.ts';
+import { nameItem } from '#views/item-names.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { type FoundItem, readPlannedGoal } from '../project/items.ts';
@@ -39,7 +40,8 @@ export async function planItemFollowUp(
 ): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
   const { base, item, ongoing: run = found.run } = found;
   const { context, record } = run;
-  checkTakesFollowUp(item, found.run.record.id);
+  const name = nameItem(item.id, found.first.record.goal?.items);
+  checkTakesFollowUp(item, { name, runId: found.run.record.id });
   const tasks = await run.tasks();
   // The new task copies the settings of a tester, because those are the run's defaults. A coder's may have been changed for its task.
   const model =
@@ -48,7 +50,7 @@ export async function planItemFollowUp(
   if (settings == null)
     throw new SwarmError(
       'WRONG_STATE',
-      `run ${record.id} has no task whose settings ${item.id} could take; use "raft-manager plan"`,
+      `run ${record.id} has no task whose settings ${name} could take; use "raft-manager plan"`,
     );
   const { gate: _gate, ...defaults } = settingsOf(settings as TaskSpec<FullId>);
   const text = checkedFollowUp(request.text);
@@ -108,11 +110,11 @@ export async function withOpenItems(planned: PlannedRun, { first, run }: FoundIt
   return { ...planned, goal, tasks, settings: { ...planned.settings, itemsOf: findBacklogKey(run.record) } };
 }
 
-function checkTakesFollowUp(item: ItemJson, runId: string): void {
+function checkTakesFollowUp(item: ItemJson, { name, runId }: Readonly<Record<'name' | 'runId', string>>): void {
   if (takesFollowUp(item)) return;
-  const { id, state } = item;
+  const { state } = item;
   if (itemState(item).delivery === 'to-take-out') {
-    const message = `the work on ${id} has yet to be taken out; see "raft-manager runs show ${runId}", and try again afterwards`;
+    const message = `the work on ${name} has yet to be taken out; see "raft-manager runs show ${runId}", and try again afterwards`;
     throw new SwarmError('WRONG_STATE', message);
   }
   const [task] = item.tasks;
@@ -121,7 +123,7 @@ function checkTakesFollowUp(item: ItemJson, runId: string): void {
     task === undefined ? 'raft-manager plan "GOAL" --out FILE' : `raft-manager task ${verb} ${runId}/${task} TEXT`;
   throw new SwarmError(
     'WRONG_STATE',
-    `the state of ${id} is ${state}, not open; to ask for more work on it, run: ${remedy}`,
+    `the state of ${name} is ${state}, not open; to ask for more work on it, run: ${remedy}`,
   );
 }
 

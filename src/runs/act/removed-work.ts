@@ -2,6 +2,7 @@
 
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { isNeeded, listNeededCommits } from '#domain/item/needs.ts';
+import { nameItem } from '#views/item-names.ts';
 import { commitOf, type RunPlace, taskBranch } from '#work/git/place.ts';
 import { fetchObjects } from '#work/git/remote-refs.ts';
 import { findWork } from '#work/worktree/diff/task-work.ts';
@@ -25,7 +26,10 @@ export async function listRemovedWork({ item, run }: FoundItem): Promise<readonl
   );
   for (const { commit } of [...groundwork, ...(item.commits ?? [])]) {
     if (await obtainCommit(place, { commit, remote })) commands.push(`git show --first-parent -m ${commit}`);
-    else context.warn(`commit ${commit.slice(0, 12)} of ${item.id} is gone, so the follow-up starts without it`);
+    else
+      context.warn(
+        `commit ${commit.slice(0, 12)} of ${nameItem(item.id, record.goal?.items)} is gone, so the follow-up starts without it`,
+      );
   }
   for (const { commit: logged, id } of tasks.filter((one) => item.tasks.includes(one.id) && !one.merged)) {
     const commit = (await commitOf(place, `refs/heads/${taskBranch(record.id, id)}`)) ?? logged;

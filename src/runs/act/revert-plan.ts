@@ -8,7 +8,7 @@ import { markReverted } from '#domain/task/reverts.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
-import { describeArrival } from '#views/pending-reverts.ts';
+import { describeArrival, nameRevertedWork } from '#views/pending-reverts.ts';
 import { commitOf } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
@@ -33,6 +33,7 @@ import { checkRevertible, revertSpec } from './revert-task.ts';
 export interface PlannedRevert {
   /** The full id of the merged task, or `RUN/ITEM`. */
   readonly reverts: string;
+  readonly name: RevertTarget['name'];
   readonly items: RevertTarget['items'];
   readonly sources: RevertTarget['sources'];
   /** The tasks that depend on the merged task, with full ids. */
@@ -86,7 +87,7 @@ export async function planRevert(project: Project, name: string, runName?: strin
     },
   );
   const dependents = target.dependents.map(({ id, state }) => ({ id, state }));
-  const plan = { reverts: target.name, items, sources, dependents, spec: revert, run };
+  const plan = { reverts: target.id, name: target.name, items, sources, dependents, spec: revert, run };
   if (isNewRun) {
     const newRun = await planRevertRun(context, revert, run);
     return { ...plan, newRun, destination: destinationAfter(run, newRun) };
@@ -105,7 +106,7 @@ async function checkNotPending(project: Project, named: FoundItem | FoundTask): 
   if (pending !== undefined)
     throw new SwarmError(
       'WRONG_STATE',
-      `${pending.id} already has the revert ${pending.by}, which ${describeArrival(pending)}`,
+      `${nameRevertedWork([pending], run?.goal?.items)} already has the revert ${pending.by}, which ${describeArrival(pending)}`,
     );
 }
 

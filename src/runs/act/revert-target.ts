@@ -13,6 +13,7 @@ import { isFinished, type TaskJson } from '#domain/task/task.ts';
 import { bareId, qualifiedId } from '#domain/task/task-id.ts';
 import type { RevertedTask } from '#domain/task/worktree.ts';
 import { namesText } from '#views/evidence-text.ts';
+import { formatItemArgument, nameItem, nameItemInRun } from '#views/item-names.ts';
 import { whyNoCommit } from '#views/item-report.ts';
 import type { FoundItem } from '../project/items.ts';
 import type { FoundTask } from '../project/project.ts';
@@ -24,6 +25,8 @@ export interface RevertTarget {
   /** The bare ids of the named item and of those that need it. Empty if a whole task is reverted. */
   readonly items: readonly string[];
   /** The full id of the task, or `RUN/ITEM`. */
+  readonly id: string;
+  /** The same for people, as in `RUN/#12`. */
   readonly name: string;
   /** The tasks that depend on a task. */
   readonly dependents: readonly TaskJson[];
@@ -40,14 +43,14 @@ export function selectWork(named: FoundItem | FoundTask, tasks: readonly TaskJso
 
 /** The commits of a task, except those of items that are reverted or taken out already, and of their groundwork. */
 function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJson[]): RevertTarget {
-  if (task.takesOut !== undefined && task.merged && !undoesMergedWork(task, record?.goal?.items)) {
-    const remedy = anotherTry(qualifiedId(task.runId ?? '', task.takesOut[0] ?? ''));
+  const items = record?.goal?.items ?? [];
+  if (task.takesOut !== undefined && task.merged && !undoesMergedWork(task, items)) {
+    const remedy = anotherTry(formatItemArgument(task.runId ?? '', task.takesOut[0] ?? '', items));
     throw new SwarmError(
       'WRONG_STATE',
-      `cannot revert ${task.id}: that would deliver the unmet ${namesText(task.takesOut)}; ${remedy}`,
+      `cannot revert ${task.id}: that would deliver the unmet ${namesText(task.takesOut.map((id) => nameItem(id, items)))}; ${remedy}`,
     );
   }
-  const items = record?.goal?.items ?? [];
   // In `items`, a follow-up may have replaced an item with its own.
   const ofRun = tasks.filter(({ runId }) => runId === task.runId);
   const merged = record?.plannedGoal === undefined ? [] : collectItems(record.plannedGoal, ofRun);
@@ -73,6 +76,7 @@ function selectTask({ run: { record }, task }: FoundTask, tasks: readonly TaskJs
   return {
     task,
     items: [],
+    id: task.id,
     name: task.id,
     dependents: dependentsOf(task.id, tasks),
     commits: commits.map((commit) => ({ commit, task })),
@@ -86,10 +90,10 @@ function checkNotFolded(task: TaskJson, items: readonly ItemJson[]): void {
   const isFolded = (one: ItemCommit): boolean => own.includes(one.commit) && one.task !== bareId(task.id);
   const item = items.find(({ commits }) => commits?.some(isFolded));
   if (item === undefined) return;
-  const remedy = `to revert all of that item, run: raft-manager task revert ${qualifiedId(task.runId ?? '', item.id)}`;
+  const remedy = `to revert all of that item, run: raft-manager task revert ${formatItemArgument(task.runId ?? '', item.id, items)}`;
   throw new SwarmError(
     'WRONG_STATE',
-    `cannot revert ${task.id}: it is folded into the commit of ${item.id}; ${remedy}`,
+    `cannot revert ${task.id}: it is folded into the commit of ${nameItem(item.id, items)}; ${remedy}`,
   );
 }
 
@@ -98,11 +102,11 @@ function checkNotFolded(task: TaskJson, items: readonly ItemJson[]): void {
  * item has work in one of them.
  */
 function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly TaskJson[]): RevertTarget {
-  const name = qualifiedId(record.id, named.id);
   const ofRun = tasks.filter(({ runId }) => runId === record.id);
   const items = withoutTakenOut(record.goal?.items ?? [], ofRun);
   const item = items.find(({ id }) => id === named.id) ?? named;
-  checkNotSkipped(item, { name, tasks: ofRun });
+  const name = nameItemInRun(record.id, item.id, items);
+  checkNotSkipped(item, { name, argument: formatItemArgument(record.id, item.id, items), tasks: ofRun });
   const all = (item.commits ?? []).flatMap(({ commit, task: id }) => {
     const task = tasks.find((one) => one.id === qualifiedId(record.id, id));
     return task === undefined ? [] : { commit, task };
@@ -113,8 +117,10 @@ function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly
   if (by !== undefined) throw alreadyReverted(name, by);
   if (first === undefined) {
     const doer = item.needs?.findLast((one) => one.item)?.item;
-    const remedy = doer ? `; to revert both, run: raft-manager task revert ${qualifiedId(record.id, doer)}` : '';
-    throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item)}${remedy}`);
+    const remedy = doer
+      ? `; to revert both, run: raft-manager task revert ${formatItemArgument(record.id, doer, items)}`
+      : '';
+    throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${whyNoCommit(item, items)}${remedy}`);
   }
   const standing = items.filter((one) => !hasState(one, 'reverted') && !reverted.some(({ id }) => id === one.id));
   const leaving = withDependents([item], standing);
@@ -131,11 +137,19 @@ function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly
   for (const { commit, task } of commits) {
     const others = listSharingItems({ ...item, commits: [{ commit, task: task.id }] }, staying);
     if (others.length === 0) continue;
-    const cause = `it shares commit ${commit.slice(0, 12)} with ${namesText(others.map(({ id }) => id))}`;
+    const cause = `it shares commit ${commit.slice(0, 12)} with ${namesText(others.map(({ id }) => nameItem(id, items)))}`;
     const remedy = `to revert all of its task, run: raft-manager task revert ${task.id}`;
     throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${cause}; ${remedy}`);
   }
-  return { task: first.task, items: ids, name, dependents: [], commits, sources: listIssueSources(leaving.items) };
+  return {
+    task: first.task,
+    items: ids,
+    id: qualifiedId(record.id, item.id),
+    name,
+    dependents: [],
+    commits,
+    sources: listIssueSources(leaving.items),
+  };
 }
 
 /** The `items` of a run with `tasks`, without the commits whose work on them the run has taken out. */
@@ -148,7 +162,7 @@ function withoutTakenOut(items: readonly ItemJson[], tasks: readonly TaskJson[])
 /** Refuses an item that its run, which has `tasks`, has skipped or is taking out. */
 function checkNotSkipped(
   item: ItemJson,
-  { name, tasks }: { readonly name: string; readonly tasks: readonly TaskJson[] },
+  { argument, name, tasks }: Readonly<{ argument: string; name: string; tasks: readonly TaskJson[] }>,
 ): void {
   const removal = tasks.find(
     ({ state, takesOut }) => takesOut?.includes(item.id) && (!isFinished(state) || state === 'failed'),
@@ -158,7 +172,10 @@ function checkNotSkipped(
     throw new SwarmError('WRONG_STATE', message);
   }
   if (listItemActions(item).includes('try-again') && !item.commits?.length)
-    throw new SwarmError('WRONG_STATE', `cannot revert ${name}: the result has none of its work; ${anotherTry(name)}`);
+    throw new SwarmError(
+      'WRONG_STATE',
+      `cannot revert ${name}: the result has none of its work; ${anotherTry(argument)}`,
+    );
 }
 
 function anotherTry(item: string): string {

@@ -8,6 +8,7 @@ import { sandboxSpecOf } from '#domain/task/sandbox.ts';
 import { isFinished, isPrompt, isSettled, type TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import type { WorktreeSpec } from '#domain/task/worktree.ts';
+import { nameItem } from '#views/item-names.ts';
 import { configuresAgent } from '#work/executors/variables.ts';
 import type { RevertTarget } from './revert-target.ts';
 import { alreadyReverted } from './revert-target.ts';
@@ -22,7 +23,7 @@ const MAX_STEM_CHARS = 52;
  * @throws SwarmError WRONG_STATE if the task is not merged, is reverted, or has an unfinished revert.
  */
 export function checkRevertible(
-  { items, task }: Pick<RevertTarget, 'items' | 'task'>,
+  { items, name, task }: Pick<RevertTarget, 'items' | 'name' | 'task'>,
   tasks: readonly TaskJson[],
   openRun?: string,
 ): void {
@@ -46,7 +47,9 @@ export function checkRevertible(
     .filter((other) => (other.source === revertSourceOf(task) || findItem(other)) && other.id !== id)
     .find((revert) => !isFinished(revert.state) || isOpen(revert));
   if (pending === undefined) return;
-  const message = `${findItem(pending) ?? items[0] ?? id} is already being reverted by ${pending.id}, which is ${pending.state}; see "raft-manager ${isSettled(pending.state) ? 'review' : `task show ${pending.id}`}"`;
+  const item = findItem(pending);
+  const subject = item === undefined || item === items[0] ? name : `${nameItem(item)}, which needs ${name},`;
+  const message = `${subject} is already being reverted by ${pending.id}, which is ${pending.state}; see "raft-manager ${isSettled(pending.state) ? 'review' : `task show ${pending.id}`}"`;
   throw new SwarmError('WRONG_STATE', message);
 }
 

@@ -4,6 +4,7 @@ import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#domain/task/task.ts';
 import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { formatIssueCommands } from '#views/fixed-issues.ts';
+import { nameItem } from '#views/item-names.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { requestName } from '#views/request-name.ts';
 import { resultBranch } from '#work/git/place.ts';
@@ -58,7 +59,7 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
 
 /** Names the items that are reverted because they need the one that the user has named. */
 function itemWarnings({ items: [named, ...others] }: PlannedRevert): readonly string[] {
-  return others.map((id) => `${id} needs ${named}, and is reverted with it`);
+  return others.map((id) => `${nameItem(id)} needs ${nameItem(named ?? '')}, and is reverted with it`);
 }
 
 /** Names the issues of the reverted work, because a revert does not reopen one that it has closed. */

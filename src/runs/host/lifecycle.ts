@@ -14,6 +14,7 @@ import { standingSwarm } from '#swarm/data-dir/discovery.ts';
 import { saveRunCosts } from '#swarm/data-dir/run-costs.ts';
 import { type RunOrder, readRunOrder, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { replacedError, wasReplaced } from '#swarm/data-dir/running-record.ts';
+import { listPlannedItems } from '#views/item-names.ts';
 import type { BaseTrial } from '../planning/base-trial.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
@@ -57,10 +58,11 @@ export async function executeRun(
     const { notify = stored.notify ?? run.notify, reportFile = stored.reportFile } = options;
     const keep = options.keep || stored.keep === true;
     const openFilter = outgoingFilter(context, run.tasks, run.settings.worktrees?.repository);
+    const items = listPlannedItems(run.goal?.criteria);
     notifier =
       notify === undefined
         ? undefined
-        : openNotifier(notify, { run: basename(run.file ?? run.name), openFilter, warn: context.warn });
+        : openNotifier(notify, { run: basename(run.file ?? run.name), items, openFilter, warn: context.warn });
     const common = { ...options, onEvent: host.onEvent, signal: stop.signal };
     const halted = whenAborted(host.haltSignal, returned.signal);
     const port = new RealHostPort({ ...common, context, halted, keep, trial, ...present({ notify, reportFile }) });

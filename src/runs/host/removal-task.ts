@@ -13,6 +13,7 @@ import { markReverted } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { removalPrompt } from '#prompts/removal.ts';
+import { nameItem } from '#views/item-names.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import type { RunStore } from '../read/run-store.ts';
 import { describeMergedCommit } from '../result/merged-commit.ts';
@@ -60,10 +61,11 @@ export async function planRemoval(
   const { commitPerItem, secondPass: _pass, ...rest } = settings;
   // The division of a removal gives a shared commit its new message.
   const worktree = { ...rest, ...(shared.length > 0 && present({ commitPerItem })) };
+  const names = takesOut.map((id) => nameItem(id, others));
   const hasAgent = all.some(({ isPrompt, role }) => isPrompt && role === undefined);
   return {
     ...spec,
-    title: clip(`Take out ${listText(takesOut, MAX_ITEMS_IN_TITLE)}`, MAX_LINE_CHARS),
+    title: clip(`Take out ${listText(names, MAX_ITEMS_IN_TITLE)}`, MAX_LINE_CHARS),
     priority: 'critical',
     ...(hasAgent ? { prompt: removalPrompt({ commits, items, shared }) } : { run: WITHOUT_AGENT }),
     worktree: { ...worktree, takesOut, ...(reverts && { reverts }), ...(revertsAlso.length > 0 && { revertsAlso }) },

@@ -1,4 +1,5 @@
 /** Finds the changes of a task or an item in the repository of its run. */
+
 import { ifBadInput, SwarmError } from '#base/errors/errors.ts';
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { listSharingItems } from '#domain/item/collect.ts';
@@ -6,6 +7,7 @@ import { isHeldBack } from '#domain/task/decision.ts';
 import { qualifiedId } from '#domain/task/task-id.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { namesText } from '#views/evidence-text.ts';
+import { nameItem, nameItemInRun } from '#views/item-names.ts';
 import { whyNoCommit } from '#views/item-report.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { atCommit, type Patch, readPatch } from '#work/worktree/diff/task-work.ts';
@@ -40,6 +42,7 @@ export async function readNamedPatch(
   if (!('item' in found)) return { id: found.task.id, ...(await readTaskPatch(found, destination)) };
   const { item, run } = found;
   const id = qualifiedId(run.record.id, item.id);
+  const { items = [] } = run.record.goal ?? {};
   const patches: Patch[] = [];
   for (const { commit, task: taskId } of item.commits ?? []) {
     const { task } = await project.task(taskId, { run: run.record.key });
@@ -47,10 +50,15 @@ export async function readNamedPatch(
   }
   const [first] = patches;
   if (first === undefined)
-    throw new SwarmError('WRONG_STATE', `cannot show the changes of ${id}: ${whyNoCommit(item)}`);
-  const others = listSharingItems(item, run.record.goal?.items ?? []).map((other) => other.id);
+    throw new SwarmError(
+      'WRONG_STATE',
+      `cannot show the changes of ${nameItemInRun(run.record.id, item.id, items)}: ${whyNoCommit(item, items)}`,
+    );
+  const others = listSharingItems(item, items).map((other) => nameItem(other.id, items));
   if (others.length > 0)
-    project.context.warn(`these changes include those of ${namesText(others)}, with which ${item.id} shares a commit`);
+    project.context.warn(
+      `these changes include those of ${namesText(others)}, with which ${nameItem(item.id, items)} shares a commit`,
+    );
   return { id, base: first.base, text: patches.map(({ text }) => text).join('') };
 }
 

@@ -5,6 +5,7 @@ import { listFoldedWork } from '#domain/item/folded-work.ts';
 import { type BacklogWork, type Fold, listUnlandedCommits, planFolds, type WorkCommit } from '#domain/item/folds.ts';
 import { hasEnded, pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import { namesText } from '#views/evidence-text.ts';
+import { withItemNames } from '#views/item-names.ts';
 import type { LogEntry } from '#work/worktree/record/task-commits.ts';
 import { type FoldOrder, foldCommits, listUndelivered } from '#work/worktree/result/fold.ts';
 import { keepRemovedCommits } from '#work/worktree/result/removed-commits.ts';
@@ -37,7 +38,7 @@ export async function foldResult(result: HeldResult, store: RunStore): Promise<v
     return result.notify(`${UNFOLDED}: ${messageOf(error)}`);
   });
   if (history === undefined) return;
-  const notices = history.failed.map((fold) => failureText(fold, order.work));
+  const notices = history.failed.map((fold) => withItemNames(failureText(fold, order.work), items));
   if (history.head === head) {
     for (const notice of notices) result.notify(notice);
     return;

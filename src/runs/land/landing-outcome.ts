@@ -48,7 +48,15 @@ export type RunEnding = 'complete' | 'incomplete' | 'halted';
 /** The fields that every outcome of a landing has, with no notices yet. */
 export function factsOf(by: LandingActor, run: RunJson, target: LandingFacts['target'] = {}): LandingFacts {
   const { id, into } = run;
-  return { by, run: { id, into }, result: resultBranch(id), target, follow: followCommandOf(run), notices: [] };
+  return {
+    by,
+    run: { id, into },
+    result: resultBranch(id),
+    target,
+    follow: followCommandOf(run),
+    notices: [],
+    backlogItems: run.goal?.items,
+  };
 }
 
 /** Whether the landing gave up because of its signal. */

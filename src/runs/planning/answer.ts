@@ -10,7 +10,7 @@ import { quoted } from '#definitions/task-file/problems.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import { ITEM_OUTCOMES, needsNoWork } from '#domain/item/item.ts';
 import { CANNOT_ASK } from '#prompts/planner.ts';
-import { describeCriterion, formatRow } from '#views/report.ts';
+import { describeCriteria, formatRow } from '#views/report.ts';
 import {
   ANSWER_VALUES,
   findAnswer,
@@ -182,7 +182,7 @@ function refuseItems(
   const example = items.find(({ item }) => item?.outcome?.is === 'open') ?? items[0];
   const lines = [
     'the planner has found no item to work on, and no tester has checked its reasons:',
-    ...items.map((item) => `  - ${plain(oneLine(formatRow(describeCriterion(item))))}`),
+    ...describeCriteria(items).map((row) => `  - ${plain(oneLine(formatRow(row)))}`),
     `to continue, repeat the command with your answers as a further argument, such as "${plain(example?.id ?? '')}: ANSWER"`,
   ];
   return { refusal: lines.join('\n'), idle: items };

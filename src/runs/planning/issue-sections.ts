@@ -7,6 +7,7 @@ import { visibleIssue } from '#integrations/import/github-items.ts';
 import { sourceOfIssue } from '#integrations/import/github-repository.ts';
 import { isVouchedFor, labelsAmong } from '#integrations/import/github-trust.ts';
 import { formatIssue, type IssueText, introduceIssues } from '#prompts/issue-text.ts';
+import { nameItem } from '#views/item-names.ts';
 import type { RunContext } from '../record/context.ts';
 import { type ContextSources, describeLostContext, readIssueContext } from './issue-context.ts';
 import { savePictures } from './issue-pictures.ts';
@@ -89,7 +90,7 @@ export async function writeSections(
     const { isCut, text } = formatIssue(one);
     if (isCut)
       warn(
-        `${one.source} has more than ${(one.maxBytes ?? MAX_ISSUE_BYTES) / KIB} KiB; the middle of its longest parts is left out`,
+        `${nameItem(one.id, [one])} has more than ${(one.maxBytes ?? MAX_ISSUE_BYTES) / KIB} KiB; the middle of its longest parts is left out`,
       );
     return text;
   });

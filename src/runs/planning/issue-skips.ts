@@ -4,7 +4,7 @@ import { MAX_ITEMS } from '#base/limits/tasks.ts';
 import { firstItems, listText } from '#base/values/text.ts';
 import type { GithubSource } from '#integrations/import/github.ts';
 import type { Issue } from '#integrations/import/github-issues.ts';
-import { type SkippedItem, sourceOf } from '#integrations/import/source.ts';
+import type { SkippedItem } from '#integrations/import/source.ts';
 import { describeNews } from '#views/issue-standing.ts';
 import type { IssueRecords } from '../read/issue-records.ts';
 
@@ -25,18 +25,16 @@ interface SkipFacts {
 /** The warnings about the skipped issues, with the flags that plan them, and the remark for the plan if there are any. */
 export function describeSkips(
   skipped: readonly SkippedItem[],
-  { records, source: { issues, origin, permissions }, trustLabel }: SkipFacts,
+  { records, source: { issues, permissions }, trustLabel }: SkipFacts,
 ): Record<'remarks' | 'warnings', readonly string[]> {
   const waiting = skipped.filter(({ isWaiting }) => isWaiting);
   const others = skipped.filter(({ isWaiting }) => !isWaiting);
-  const { clauses, flags } = listClauses(others, origin);
+  const { clauses, flags } = listClauses(others);
   const keys = new Set(skipped.map(({ key }) => key));
   const hasStranger = issues.some((issue) => keys.has(String(issue.number)) && !permissions.canWrite(issue));
   const newer = others.flatMap(({ key }) => {
     const { hasNewComment, state } = records.get(Number(key)) ?? {};
-    return hasNewComment && state !== 'ready'
-      ? `${sourceOf(origin, key)} has a comment that is newer than its work`
-      : [];
+    return hasNewComment && state !== 'ready' ? `#${key} has a comment that is newer than its work` : [];
   });
   const all = [...groupByReason(waiting), ...clauses, ...newer];
   return {
@@ -68,8 +66,8 @@ function groupByReason(issues: readonly SkippedItem[]): readonly string[] {
   });
 }
 
-/** The clauses that name the skipped issues of the repository `origin`, and the flags that plan those which have their own clause. */
-function listClauses(skipped: readonly SkippedItem[], origin: string): Record<'clauses' | 'flags', readonly string[]> {
+/** The clauses that name the skipped issues, and the flags that plan those which have their own clause. */
+function listClauses(skipped: readonly SkippedItem[]): Record<'clauses' | 'flags', readonly string[]> {
   const groups = [...new Set(skipped.map(({ why }) => why))]
     .map((why) => ({ why, issues: skipped.filter((one) => one.why === why) }))
     .filter(({ issues }) => issues.length > MAX_NAMED_ALIKE);
@@ -79,7 +77,7 @@ function listClauses(skipped: readonly SkippedItem[], origin: string): Record<'c
     const remedy = issues.every((one) => one.remedy !== undefined) ? '; to plan one of them, name it with --issue' : '';
     return `each of ${issues.length} issues (${listText(numbers, MAX_NAMED_ALIKE)}) ${why}${remedy}`;
   });
-  const clauses = single.map(({ key, why }) => `${sourceOf(origin, key)} ${why}`);
+  const clauses = single.map(({ key, why }) => `#${key} ${why}`);
   return {
     clauses: [...firstItems(clauses, MAX_ITEMS), ...summaries],
     flags: single.slice(0, MAX_ITEMS).flatMap(({ key, remedy }) => (remedy === undefined ? [] : `--issue ${key}`)),

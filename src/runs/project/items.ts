@@ -1,6 +1,6 @@
 /** Finds an item of a backlog among the runs of a project. */
 
-import { hasCode, reworded } from '#base/errors/errors.ts';
+import { hasCode, reworded, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { RunGoal } from '#domain/goal/goal.ts';
 import type { ItemJson } from '#domain/item/item.ts';
@@ -8,6 +8,7 @@ import type { RunJson } from '#domain/run/run.ts';
 import { hasEnded } from '#domain/run/run.ts';
 import { qualifiedId, splitTaskId } from '#domain/task/task-id.ts';
 import { namesText } from '#views/evidence-text.ts';
+import { findNamedItems, formatItemArgument } from '#views/item-names.ts';
 import { isResultEmpty } from '#views/run-result.ts';
 import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
 import type { FoundTask, Project } from './project.ts';
@@ -25,13 +26,25 @@ export interface FoundItem {
   readonly base: RunJson;
 }
 
-/** Finds an item by `RUN/ITEM`, or by a bare id in the newest run that has it. Undefined if there is none. */
+/**
+ * Finds an item by `RUN/ITEM`, or by a bare `ITEM` in the newest run that has it. `ITEM` is its name, its number or its id.
+ * Undefined if there is none.
+ *
+ * @throws SwarmError UNKNOWN_TASK if several items of the run have that number.
+ */
 export async function findItem(project: Project, name: string): Promise<FoundItem | undefined> {
-  const { run: runName, task: id } = splitTaskId(name);
-  const itemIn = ({ record }: NamedRun) => record.goal?.items?.find((one) => one.id === id);
+  const { run: runName, task: bareName } = splitTaskId(name);
+  const matchesIn = ({ record }: NamedRun) =>
+    findNamedItems(record.id === runName ? bareName : name, record.goal?.items ?? []).map((one) => one.id);
   const runs = await project.runs();
-  const named = runs.find((one) => itemIn(one) !== undefined && (runName ?? one.id) === one.id);
+  const named = runs.find((one) => matchesIn(one).length > 0);
   if (named === undefined) return undefined;
+  const [id, ...others] = matchesIn(named);
+  if (others.length > 0) {
+    const names = matchesIn(named).map((one) => formatItemArgument(named.record.id, one, named.record.goal?.items));
+    throw new SwarmError('UNKNOWN_TASK', `${name} is the number of several items; use one of: ${names.join(' ')}`);
+  }
+  const itemIn = ({ record }: NamedRun) => record.goal?.items?.find((one) => one.id === id);
   // The run of the backlog knows which follow-up has the item now.
   const first = runs.find(({ record }) => record.key === findBacklogKey(named.record)) ?? named;
   const run = runs.find((one) => one.id === itemIn(first)?.run) ?? first;
@@ -66,8 +79,9 @@ export async function findTaskOrItem(project: Project, name: string, runName?: s
     const runId = runName === undefined ? undefined : (await project.run(runName)).record.id;
     const found = await findItem(project, runId === undefined ? name : qualifiedId(runId, name));
     if (found !== undefined) return found;
-    const items = (await project.runs()).flatMap(({ record }) => record.goal?.items ?? []);
-    const ids = [...new Set(items.flatMap(({ commits, id }) => (commits ? id : [])))];
-    throw ids.length === 0 ? error : reworded(error, `${error.message}; items with commits: ${namesText(ids)}`);
+    const names = (await project.runs()).flatMap(({ record: { goal, id: run } }) =>
+      (goal?.items ?? []).flatMap(({ commits, id }) => (commits ? formatItemArgument(run, id, goal?.items) : [])),
+    );
+    throw names.length === 0 ? error : reworded(error, `${error.message}; items with commits: ${namesText(names)}`);
   }
 }

@@ -14,6 +14,7 @@ import { idSeenFrom, type TaskClient } from '#swarm/client/run-view.ts';
 import { findSwarmOrJoined, isUp, runFolders } from '#swarm/data-dir/discovery.ts';
 import { isResumable } from '#swarm/data-dir/run-folder.ts';
 import { namesText } from '#views/evidence-text.ts';
+import { formatItemArgument } from '#views/item-names.ts';
 import { listWaitingItems } from '#views/item-report.ts';
 import type { StartContext } from '../host/detach.ts';
 import { Catalog, listReadableRuns } from '../read/catalog.ts';
@@ -173,7 +174,9 @@ export class Project {
   /** Adds the open items to the error for an unknown task, because the user may have meant one. */
   async withOpenItems(error: SwarmError): Promise<SwarmError> {
     const entries = await listReadableRuns(this.context);
-    const names = entries.flatMap(({ run }) => listWaitingItems(run).map(({ id }) => `${run.id}/${id}`));
+    const names = entries.flatMap(({ run }) =>
+      listWaitingItems(run).map(({ id }) => formatItemArgument(run.id, id, run.goal?.items)),
+    );
     const advice = `to answer an open item, use "raft-manager task follow-up" with one of: ${namesText(names)}`;
     return names.length === 0 ? error : reworded(error, `${error.message}; ${advice}`);
   }

@@ -1,13 +1,12 @@
 /** The closing message of a run, for the surfaces that show plain text. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
-import { parseIssueSource } from '#base/values/issue-source.ts';
 import { counted, oneLine } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { itemState } from '#domain/item/item-state.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { type ClosingMessage, type MessageContext, writeClosingMessage } from '#views/closing/message.ts';
-import { nameItems } from '#views/closing/names.ts';
+import { toItemMarkup } from '#views/closing/names.ts';
 import type { Markup } from '#views/markup.ts';
 import { describePendingReverts } from '#views/pending-reverts.ts';
 import type { ReportList } from '#views/report.ts';
@@ -24,7 +23,7 @@ const PLAIN: Markup = {
   code: (text) => `\`${text}\``,
   command: (text) => text,
   strong: (words) => words,
-  issue: (source) => parseIssueSource(source) && `#${parseIssueSource(source)?.number}`,
+  issue: () => undefined,
 };
 
 /** Undefined unless the run is a backlog. Without `subjects`, its table has the titles of the items. */
@@ -57,7 +56,7 @@ function describePlace(run: RunJson): string {
     const done = run.goal?.items?.filter(({ state }) => state === 'done') ?? [];
     const count = counted(new Set(done.flatMap((item) => item.pullRequest ?? [])).size, 'pull request');
     const lacking = done.filter((item) => item.commits !== undefined && item.pullRequest === undefined);
-    return ` and ${count}.${lacking.length === 0 ? '' : ` There is none for ${nameItems(lacking, PLAIN)}.`}`;
+    return ` and ${count}.${lacking.length === 0 ? '' : ` There is none for ${toItemMarkup(PLAIN, run.goal?.items ?? []).items(lacking)}.`}`;
   }
   if (pullRequest != null) return `: ${pullRequest}`;
   if (run.reverted?.isDelivered) return `, delivered with run ${run.reverted.run}.`;

@@ -12,6 +12,7 @@ import { listClosingSections } from '#runs/read/closing-message.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '#swarm/port.ts';
 import { goalHeadline } from '#views/goal-report.ts';
+import { withItemNames } from '#views/item-names.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
@@ -127,6 +128,7 @@ export class Board {
   showRuns(runs: readonly RunEntry[], run: RunJson | undefined): void {
     this.cards.markReverted(run?.reverted?.tasks);
     if (run === undefined) return this.#setFoot({ runs });
+    this.cards.setItems(run.goal?.items ?? []);
     if (hasEnded(run.state)) this.cards.end();
     // A run that is resumed takes over the edits of its task file.
     if (this.#run !== undefined && this.#run.fence !== run.fence) this.cards.expireTitles();
@@ -138,7 +140,7 @@ export class Board {
     ];
     const message = listClosingSections(run, tasks);
     const goal = {
-      ...present({ headline, text: run.goal?.text ?? undefined }),
+      ...present({ headline, text: withItemNames(run.goal?.text ?? '', run.goal?.items) || undefined }),
       sections,
       ...(message.length > 0 && { message }),
     };

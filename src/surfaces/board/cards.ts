@@ -9,6 +9,7 @@ import { withVersion } from '#domain/task/version.ts';
 import type { Diffstat, RevertedTask } from '#domain/task/worktree.ts';
 import type { Notice } from '#swarm/port.ts';
 import { isInstructionNote } from '#views/instruction-note.ts';
+import { type NamedItems, withItemNamesIn } from '#views/item-names.ts';
 import { activityText } from './activity.ts';
 import { outputLines } from './output.ts';
 import type { Card, Choice, Column, Cost } from './wire.ts';
@@ -158,6 +159,7 @@ export class Cards {
   readonly #sampled = new Map<string, Diffstat>();
   readonly #changes = new Map<string, number>();
   readonly #dirty = new Set<string>();
+  #items: NamedItems = [];
   #isOver = false;
   /** The JSON of each card as `changes` last returned it. */
   readonly #published = new Map<string, string>();
@@ -202,6 +204,16 @@ export class Cards {
       this.#tasks.set(task.id, task);
       this.#dirty.add(task.id);
     }
+  }
+
+  /** The items of the run, by whose names the cards call them. */
+  get items(): NamedItems {
+    return this.#items;
+  }
+
+  setItems(items: NamedItems): void {
+    if (items.length !== this.#items.length) for (const id of this.#tasks.keys()) this.#dirty.add(id);
+    this.#items = items;
   }
 
   get isOver(): boolean {
@@ -290,7 +302,7 @@ export class Cards {
       waitsFor: isFinished(task.state) ? [] : task.dependsOn.filter((id) => this.#isOpen(id)),
       changes: this.#changes.get(task.id) ?? 0,
     });
-    return this.#isOver ? { ...card, choices: [] } : card;
+    return withItemNamesIn(this.#isOver ? { ...card, choices: [] } : card, this.#items);
   }
 
   #isOpen(id: string): boolean {

@@ -5,6 +5,7 @@ import { whyUngrantable } from '#domain/task/denial.ts';
 import { isFinished, type TaskDetail } from '#domain/task/task.ts';
 import { visibleCommand } from '#domain/task/visible-command.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
+import { withItemNamesIn } from '#views/item-names.ts';
 import { taskSections } from '#views/report.ts';
 import { terminalCommand } from '#work/executors/agent-cli/saved-session.ts';
 import { findWork } from '#work/worktree/diff/task-work.ts';
@@ -23,7 +24,7 @@ export async function openedTask(
   const printed = withoutSequences(output);
   // Resuming a session that is still running would interfere with it.
   const isIdle = state !== 'assigned' && state !== 'running';
-  return {
+  const opened: Omit<OpenedTask, 'revertedBy'> = {
     ...card,
     prompt,
     run,
@@ -35,7 +36,7 @@ export async function openedTask(
     }),
     history: historyOf(task),
     result: (isPrompt ? withoutMarkers(printed) : printed) || null,
-    report: taskSections(task, cards.tasks()),
+    report: taskSections(task, cards.tasks(), cards.items),
     evidence: evidenceLines(task),
     commit: findOwnCommit(task),
     denied: (task.deniedCommands ?? []).map((command) => {
@@ -47,6 +48,7 @@ export async function openedTask(
     takesFollowUp: isPrompt === true && task.role === undefined && isFinished(state),
     isMerged: state === 'completed' && task.merged,
   };
+  return withItemNamesIn(opened, cards.items);
 }
 
 const OUTCOME_LABELS = {

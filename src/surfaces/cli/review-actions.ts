@@ -81,15 +81,12 @@ function reviewInteractively(queue: ReviewQueue): Promise<ReviewEnd> {
   const terminal = ownTerminal();
   return reviewTasks(terminal, queue.items(), {
     show({ remaining, ...item }) {
-      const { task, work } = item;
+      const { runTasks, task, work } = item;
+      const shown = { ...named(item), runGoal: item.run.record?.goal, runTasks };
       const options = tableOptions();
-      const header = headerLines(
-        { ...named(item), runGoal: item.run.record?.goal, runTasks: item.runTasks },
-        remaining,
-        options,
-      );
+      const header = headerLines(shown, remaining, options);
       const footer = [
-        ...outputLines(task, readFailedOutput(item), options.columns),
+        ...outputLines(shown, readFailedOutput(item), options.columns),
         ...section('options', checkHints(task)),
       ];
       const rows = process.stdout.rows - header.length - footer.length;

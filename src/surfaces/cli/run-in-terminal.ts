@@ -22,6 +22,7 @@ import { publicRun } from '#runs/read/public-run.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
+import { listPlannedItems } from '#views/item-names.ts';
 import { EXIT, Interrupts, reportInterrupt, warn } from './exit.ts';
 import { followInTerminal, updateInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
@@ -125,6 +126,7 @@ export async function hostInTerminal(
   let runId = run.name;
   const display = openRunDisplay({
     swarm: run.name,
+    items: listPlannedItems(run.goal?.criteria),
     startedAt: Date.now(),
     withDefaultRetries: new Set(run.tasks.filter(({ retries }) => retries === undefined).map(({ id }) => id)),
     quiet: invocation.flags.json === true,

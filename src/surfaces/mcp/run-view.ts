@@ -20,6 +20,7 @@ import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { interruptionLines, runCountsText } from '#views/interruption.ts';
+import { withItemNamesIn } from '#views/item-names.ts';
 import { listWaitingItems } from '#views/item-report.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
@@ -68,7 +69,7 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const rowFor = (task: TaskJson) => taskRow(run, withVersion(task, tasks), needsReview(task) ? choicesOf(task) : []);
   const lineFor = (task: TaskJson): string => {
     const { taskId, state: _state, phase: _phase, interrupted: _interrupted, ...rest } = rowFor(task);
-    return `${taskId} ${stateAndPhase(task)}: ${asData(rest)}`;
+    return `${taskId} ${stateAndPhase(task)}: ${asData(withItemNamesIn(rest, run.goal?.items))}`;
   };
   const rows = shown.map(rowFor);
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);

@@ -5,14 +5,14 @@ import type { ItemJson } from '#domain/item/item.ts';
 import { hasState, type ItemState, isClaimed } from '#domain/item/item-state.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
 import { commandText, countPassed, countUnpassed } from '../evidence-text.ts';
+import { nameItem } from '../item-names.ts';
 import type { ReportedItem } from '../item-report.ts';
-import type { Markup } from '../markup.ts';
 import type { Report } from '../report-facts.ts';
 import { isCheckedEarlier } from '../run-result.ts';
-import { nameItems } from './names.ts';
+import type { ItemMarkup } from './names.ts';
 
 /** `place` says where the commits are, as the end of the first sentence. */
-export function listFirstLines(report: Report, place: string, markup: Markup): readonly string[] {
+export function listFirstLines(report: Report, place: string, markup: ItemMarkup): readonly string[] {
   const { goal } = report;
   const { acceptedBy, isInRepair, items = [] } = goal ?? {};
   const select = (has: (one: ReportedItem) => boolean) => report.items.filter(has).map(({ item }) => item);
@@ -26,7 +26,7 @@ export function listFirstLines(report: Report, place: string, markup: Markup): r
   ).size;
   const count = `${done.length} of ${counted(items.length, 'issue')} ${done.length === 1 || items.length === 1 ? 'is' : 'are'} done`;
   const say = (some: readonly ItemJson[], one: string, several = one): readonly string[] =>
-    some.length === 0 ? [] : [`${nameItems(some, markup)} ${some.length === 1 ? one : several}.`];
+    some.length === 0 ? [] : [`${markup.items(some)} ${some.length === 1 ? one : several}.`];
   const others = [
     ...say(waiting, 'needs you', 'need you'),
     ...say(dismissed, 'is no longer wanted', 'are no longer wanted'),
@@ -36,10 +36,10 @@ export function listFirstLines(report: Report, place: string, markup: Markup): r
     ...listSharing(report).flatMap((some) => say(some, 'share a commit')),
     ...done.flatMap((item) => {
       const needed = items.filter(({ id }) => item.needs?.some((one) => one.item === id));
-      return needed.length === 0 ? [] : say([item], `needs ${nameItems(needed, markup)}`);
+      return needed.length === 0 ? [] : say([item], `needs ${markup.items(needed)}`);
     }),
     ...inState('duplicate').flatMap((item) =>
-      say([item], `is a duplicate${item.of ? ` of ${markup.text(item.of)}` : ''}`),
+      say([item], `is a duplicate${item.of ? ` of ${markup.text(nameItem(item.of, items))}` : ''}`),
     ),
     ...say(inState('no-change'), 'needed no work and can be closed'),
   ];

@@ -9,7 +9,7 @@ import type { Markup } from '../markup.ts';
 import { proofText } from '../proof-text.ts';
 import type { Report } from '../report-facts.ts';
 import { type ClosingMessage, formatRemark, listFactSections, toLists } from './message.ts';
-import { nameItems, withItemNames } from './names.ts';
+import { type ItemMarkup, toItemMarkup } from './names.ts';
 import { chooseRows, listRemarks } from './remarks.ts';
 import { listIssueRows } from './table.ts';
 
@@ -25,7 +25,7 @@ const TRAILERS = /^(?:[\w-]+: .*\n?)+$/;
 export function writeItemMessage(report: Report, pull: DescribedPull, given: Markup): ClosingMessage {
   const { facts, tasks } = report;
   const all = report.items.map(({ item }) => item);
-  const markup = { ...given, text: (words: string) => given.text(withItemNames(words, all)) };
+  const markup = toItemMarkup(given, all);
   // What the run has landed or waits for is no concern of this pull request.
   const items = report.items.flatMap((one) =>
     pull.items.includes(one.item.id) ? { ...one, hasLandedEarly: false, wait: undefined } : [],
@@ -42,7 +42,7 @@ export function writeItemMessage(report: Report, pull: DescribedPull, given: Mar
   const subjects = new Map([...pull.messages].map(([id, message]) => [id, message.split('\n', 1).join('')]));
   return {
     firstLines: [
-      ...done.map((item) => `${nameItems([item], markup)}: ${given.text(item.title)}`),
+      ...done.map((item) => `${markup.items([item])}: ${given.text(item.title)}`),
       ...[...[...pull.messages.values()].flatMap(listParagraphs), ...explainSharing(pull, done.length)].map(
         markup.text,
       ),
@@ -56,20 +56,20 @@ export function writeItemMessage(report: Report, pull: DescribedPull, given: Mar
       ['', unnamed.length === 0 ? [] : [others]],
     ]),
     notes: minor.map((row) => formatRemark(row, { items: all, markup })),
-    table: listIssueRows(items, { pulls: [pull], subjects }),
+    table: listIssueRows(items, { items: all, pulls: [pull], subjects }),
   };
 }
 
 /** What has checked the `done` items of a pull request, whose commits are from `tasks`. */
 function listChecks(
   done: readonly ItemJson[],
-  { markup, tasks }: Pick<Report, 'tasks'> & { readonly markup: Markup },
+  { markup, tasks }: Pick<Report, 'tasks'> & { readonly markup: ItemMarkup },
 ): readonly string[] {
   const commands = [...new Set(tasks.flatMap(({ evidence }) => evidence?.verification?.command ?? []))].map(
     markup.code,
   );
   const isJudged = done.length > 0 && !done.some(isClaimed);
-  const lead = (item: ItemJson): string => (done.length > 1 ? `${nameItems([item], markup)}: ` : '');
+  const lead = (item: ItemJson): string => (done.length > 1 ? `${markup.items([item])}: ` : '');
   return [
     ...done.flatMap((item) => (item.tests ? lead(item) + markup.text(proofText(item.tests)) : [])),
     ...done.flatMap((item) =>

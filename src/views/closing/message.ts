@@ -12,7 +12,7 @@ import type { ReportList } from '../report.ts';
 import type { Fact, Report } from '../report-facts.ts';
 import type { ReportRow } from '../report-row.ts';
 import { listFirstLines } from './first-lines.ts';
-import { nameItems, withItemNames } from './names.ts';
+import { type ItemMarkup, toItemMarkup } from './names.ts';
 import { listQuestions, listWaitRows } from './questions.ts';
 import { chooseRows, type RemarkRow, type Topic } from './remarks.ts';
 import { type IssueRow, listIssueRows } from './table.ts';
@@ -56,7 +56,7 @@ export function writeClosingMessage(report: Report, context: MessageContext, giv
   const { isOnPullRequest, place = '.', pulls, subjects, usage } = context;
   const { facts, runId, tasks } = report;
   const items = report.items.map(({ item }) => item);
-  const markup = { ...given, text: (words: string) => given.text(withItemNames(words, items)) };
+  const markup = toItemMarkup(given, items);
   const { minor, rows } = chooseRows(facts, tasks);
   const others = [...listUnmetItems(report, markup), ...facts.flatMap((fact) => placeFact(fact, markup))];
   const questions = listQuestions(report, { isOnPullRequest, markup });
@@ -71,7 +71,7 @@ export function writeClosingMessage(report: Report, context: MessageContext, giv
       ['', [...questions.advice, `${cost}${more}: ${markup.command(`raft-manager runs show ${runId}`)}`]],
     ]),
     notes: minor.map((row) => formatRemark(row, { items, markup })),
-    table: listIssueRows(report.items, { pulls, subjects }),
+    table: listIssueRows(report.items, { items, pulls, subjects }),
   };
 }
 
@@ -86,7 +86,7 @@ export function toLists(sections: readonly Section[]): readonly ReportList[] {
 
 interface Naming {
   readonly items: readonly ItemJson[];
-  readonly markup: Markup;
+  readonly markup: ItemMarkup;
 }
 
 /** The sections with the rows of `remarks`, each followed by the `others` on its subject. Those are not repeated. */
@@ -104,7 +104,7 @@ export function listFactSections(
 
 export function formatRemark({ isSuspected, items: ids, text, topic }: RemarkRow, { items, markup }: Naming): string {
   const own = items.filter(({ id }) => ids.includes(id));
-  const subject = nameSubject(topic, nameItems(own, markup));
+  const subject = nameSubject(topic, markup.items(own));
   const isUnfinished = own.length > 0 && own.every((item) => hasState(item, 'pending'));
   const doubt = subject === '' ? 'Suspected' : 'suspected';
   const marks = [...(isSuspected ? [doubt] : []), ...(isUnfinished ? ['in unfinished work'] : [])].join(', ');
@@ -122,17 +122,17 @@ function nameSubject(topic: Topic, names: string): string {
 }
 
 /** The unmet items whose work is still in the result. */
-function listUnmetItems({ items }: Report, markup: Markup): readonly PlacedText[] {
+function listUnmetItems({ items }: Report, markup: ItemMarkup): readonly PlacedText[] {
   return items
     .filter(({ item, needsUser }) => hasState(item, 'unmet', 'to-take-out') && !needsUser)
     .map(({ item }) => [
       'not-done',
-      `${nameItems([item], markup)} is not done: ${markup.text(item.evidence ?? item.reason ?? item.title)}`,
+      `${markup.items([item])} is not done: ${markup.text(item.evidence ?? item.reason ?? item.title)}`,
     ]);
 }
 
 /** The row of a fact. Empty if the message has the fact in another way. */
-function placeFact(fact: Fact, markup: Markup): readonly PlacedText[] {
+function placeFact(fact: Fact, markup: ItemMarkup): readonly PlacedText[] {
   switch (fact.kind) {
     case 'changed-issue':
       return [['issues', markup.text(fact.text)]];
@@ -154,11 +154,11 @@ function placeFact(fact: Fact, markup: Markup): readonly PlacedText[] {
     case 'unproven':
       // The table has the other outcomes.
       if (fact.outcome !== 'not-run') return [];
-      return [['tests', `The new tests of ${nameItems(fact.items, markup)} did not run with the others.`]];
+      return [['tests', `The new tests of ${markup.items(fact.items)} did not run with the others.`]];
     case 'changed-files':
       return [['tests', markup.text(fact.text)]];
     case 'limited-review': {
-      const work = nameItems(fact.items, markup) || `task ${markup.text(bareId(fact.task.id))}`;
+      const work = markup.items(fact.items) || `task ${markup.text(bareId(fact.task.id))}`;
       return [['tests', `The reviewer may not have read all of the work on ${work}.`]];
     }
     // What such a repair has left wrong has its own row.

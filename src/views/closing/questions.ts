@@ -3,19 +3,19 @@
 import { oneLine } from '#base/values/text.ts';
 import { ACCEPTING_ANSWER, type ItemJson } from '#domain/item/item.ts';
 import { hasState, itemState, takesFollowUp } from '#domain/item/item-state.ts';
-import type { Markup } from '../markup.ts';
+import { formatItemArgument } from '../item-names.ts';
 import type { Report } from '../report-facts.ts';
 import type { ReportRow } from '../report-row.ts';
-import { nameItems } from './names.ts';
+import type { ItemMarkup } from './names.ts';
 
 const MAX_SENTENCES = 3;
 
 /** One row for each thing that is waited for, with its items and its command. */
-export function listWaitRows({ items, taskWaits }: Report, markup: Markup): readonly ReportRow[] {
+export function listWaitRows({ items, taskWaits }: Report, markup: ItemMarkup): readonly ReportRow[] {
   const waits = [...items.flatMap(({ wait }) => wait ?? []), ...taskWaits];
   return [...new Map(waits.map((wait) => [wait.command, wait])).values()].map(({ command, purpose, reason, task }) => {
     const names = items.flatMap(({ item, wait }) =>
-      wait?.command === command ? `${nameItems([item], markup)} (${markup.text(item.title)})` : [],
+      wait?.command === command ? `${markup.items([item])} (${markup.text(item.title)})` : [],
     );
     const verb = `${names.join(', ')} ${names.length === 1 ? 'waits' : 'wait'}`;
     // The reason of a task begins with its id.
@@ -26,8 +26,8 @@ export function listWaitRows({ items, taskWaits }: Report, markup: Markup): read
 
 /** One row for each item that is open or was left out, and the line that says how to answer. */
 export function listQuestions(
-  { items: all, runId }: Report,
-  { isOnPullRequest, markup }: { readonly isOnPullRequest: true | undefined; readonly markup: Markup },
+  { goal, items: all, runId }: Report,
+  { isOnPullRequest, markup }: { readonly isOnPullRequest: true | undefined; readonly markup: ItemMarkup },
 ): { readonly rows: readonly string[]; readonly advice: readonly string[] } {
   const items = all
     .flatMap(({ isDismissed, item }) => (takesFollowUp(item) && !isDismissed ? item : []))
@@ -36,15 +36,15 @@ export function listQuestions(
     const [{ of, reason, title }, { evidence, is }] = [item, itemState(item)];
     const outcome = is === 'open' ? '' : is === 'taken-out' ? ' was taken out' : ' was not done';
     const said = is === 'open' ? (reason ?? (of && `It waits for ${of}.`)) : (evidence ?? reason);
-    return `${nameItems([item], markup)} (${markup.text(title)})${outcome}${said ? `: ${markup.text(briefly(said))}` : '.'}`;
+    return `${markup.items([item])} (${markup.text(title)})${outcome}${said ? `: ${markup.text(briefly(said))}` : '.'}`;
   });
   const [first] = items;
   if (first === undefined) return { rows, advice: [] };
   const command = ({ id, run = runId }: ItemJson, answer: string): string =>
-    markup.command(`raft-manager task follow-up ${run}/${id} ${answer}`);
+    markup.command(`raft-manager task follow-up ${formatItemArgument(run, id, goal?.items)} ${answer}`);
   const acceptances = items
     .filter(({ damage }) => damage)
-    .map((item) => `To take ${nameItems([item], markup)} with what was found: ${command(item, ACCEPTING_ANSWER)}`);
+    .map((item) => `To take ${markup.items([item])} with what was found: ${command(item, ACCEPTING_ANSWER)}`);
   const place = isOnPullRequest ? 'in a comment here that names the issue, on the issue' : 'on the issue';
   const verb = items.some(({ source }) => source !== undefined) ? `Answer ${place}, or at once` : 'To answer';
   return {

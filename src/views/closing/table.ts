@@ -3,11 +3,12 @@
 import type { ItemJson, TestProof } from '#domain/item/item.ts';
 import { hasState, isClaimed } from '#domain/item/item-state.ts';
 import { findProposedCommit, type ItemPull } from '#domain/item/pulls.ts';
+import { nameItem, withItemNames } from '../item-names.ts';
 import { explainItem, formatCommits, outcomeText, type ReportedItem } from '../item-report.ts';
-import { withItemNames } from './names.ts';
 
 export interface IssueRow {
   readonly item: ItemJson;
+  readonly name: string;
   /** The abbreviated ids of its commits in the result. */
   readonly commits: string;
   /** The subject of the first of its commits that the fewest items share, or else its title. */
@@ -29,6 +30,8 @@ const PROOFS: Readonly<Record<TestProof['outcome'], string>> = {
 };
 
 interface TableContext {
+  /** All items of the backlog. */
+  readonly items: readonly ItemJson[];
   /** The pull requests of items, whose commits are named instead of those of the result. */
   readonly pulls?: readonly ItemPull[] | undefined;
   /** The subjects of commits, by their ids. */
@@ -38,12 +41,11 @@ interface TableContext {
 /** One row for each item. The done ones come first. */
 export function listIssueRows(
   reported: readonly ReportedItem[],
-  { pulls, subjects }: TableContext,
+  { items, pulls, subjects }: TableContext,
 ): readonly IssueRow[] {
-  const items = reported.map(({ item }) => item);
   const sorted = reported.toSorted((a, b) => Number(hasState(b.item, 'done')) - Number(hasState(a.item, 'done')));
   const sharers = new Map<string, number>();
-  for (const { commit } of items.flatMap(({ commits = [] }) => commits))
+  for (const { commit } of reported.flatMap(({ item }) => item.commits ?? []))
     sharers.set(commit, (sharers.get(commit) ?? 0) + 1);
   return sorted.map((entry) => {
     const { hasLandedEarly, isDismissed, item, needsUser, wait } = entry;
@@ -53,6 +55,7 @@ export function listIssueRows(
     const isDone = hasState(item, 'done');
     return {
       item,
+      name: nameItem(item.id, items),
       commits: formatCommits(list.map((one) => ({ ...one, commit: findProposedCommit(pulls, one.commit) }))),
       change: (isDone && subjects?.get(own?.commit ?? '')) || item.title,
       outcome: isDone && !isClaimed(item) && !hasLandedEarly ? '' : withItemNames(outcomeText(entry), items),

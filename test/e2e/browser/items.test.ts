@@ -11,8 +11,8 @@ test('the row of an item opens the diff of its commit, which has its repair', as
   await run();
   const board = await startBoard(project, [], { cwd: repository.top });
   const page = await open(board.link);
-  await page.getByRole('button', { name: 'Diff of item-2' }).click();
-  const dialog = page.getByRole('dialog', { name: 'item-2: Wish 2' });
+  await page.getByRole('button', { name: 'Diff of #2' }).click();
+  const dialog = page.getByRole('dialog', { name: '#2: Wish 2' });
   await dialog.getByRole('region', { name: 'item-2.fix' }).waitFor();
   await dialog.getByRole('button', { name: 'Show 7 hidden lines' }).click();
   await dialog.getByText('item-1 new').waitFor();

@@ -38,15 +38,15 @@ test('the demo survives a killed coordinator, a conflict and a rejection, and le
   ]);
   expect(stdout).toContain('all 4 tasks are on main, where 10 tests pass');
   expect(stdout).toMatch(/^Report: 5 of 6 done, 1 needed no work$/m);
-  const commitsOfItems = [...stdout.matchAll(/^ {2}\[done\] item-(\d): .* \((\w+)\)$/gm)].map(
+  const commitsOfItems = [...stdout.matchAll(/^ {2}\[done\] #(\d): .* \((\w+)\)$/gm)].map(
     ([, number, commit]) => `${number} ${new RegExp(`^${commit} (.+)$`, 'm').exec(stdout)?.[1]}`,
   );
   expect(commitsOfItems).toEqual([
-    '1 Apply discount codes (#1)',
-    '2 Add sales tax to the total (#2)',
-    '3 Format amounts in other currencies (#3)',
-    '4 Print an itemized receipt (#4)',
-    '5 Document discounts, tax and currencies (#5)',
+    '1 Apply discount codes (ticket 1)',
+    '2 Add sales tax to the total (ticket 2)',
+    '3 Format amounts in other currencies (ticket 3)',
+    '4 Print an itemized receipt (ticket 4)',
+    '5 Document discounts, tax and currencies (ticket 5)',
   ]);
   expect(project.processes()).toEqual([]);
   expect(files()).toEqual(filesBefore);

@@ -146,7 +146,7 @@ test("without a sandbox, a stranger's text reaches no agent, and the other issue
   ]);
   const { exitCode, stderr } = await plan('--trust-label', '--out', `${project.folder}/plan.yaml`);
   expect(exitCode, stderr).toBe(0);
-  expect(stderr).toMatch(/skipped: \S+#1 was opened by visitor.*needs "strict".*RAFT_MANAGER_NO_SANDBOX=1/);
+  expect(stderr).toMatch(/skipped: #1 was opened by visitor.*needs "strict".*RAFT_MANAGER_NO_SANDBOX=1/);
   expect(project.read('plan.yaml')).toContain('do-item-2');
   expect(project.read('plan.yaml')).not.toMatch(/UNTRUSTED|^sandbox:|^trustLabel:/m);
 });
@@ -192,7 +192,7 @@ test('an answer does not bring back a closed pull request, and an item that a la
   model.issues[2].comments = [['ann', 'It is fourteen.', 11]];
   expect((await night('--pr')).stderr).toContain('#1 had its pull request closed without a comment');
   expect((await project.run(['status'])).stdout).not.toContain('open item');
-  expect((await project.run(['task', 'follow-up', `${id}/item-4`, 'Ten.'])).stderr).toContain('item-4 is done');
+  expect((await project.run(['task', 'follow-up', `${id}/item-4`, 'Ten.'])).stderr).toContain('#4 is done');
 });
 
 test('without a follower the next planner gets the answer, and a result lands although GitHub refuses the issues', async () => {

@@ -92,7 +92,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   expect(first.stdout).toMatch(
     /#101 +https:\S+\/pull\/1 +Add item-101.*There is none for #106.*forbids.*Answer on the issue/s,
   );
-  expect((await project.run(['land', id])).stdout).toContain('pull/4 for item-106');
+  expect((await project.run(['land', id])).stdout).toContain('pull/4 for #106');
   expect((await project.run(['land', id])).stdout).toContain('no pull request needed a change');
   expect(listOpen()).toEqual([
     '#101 CHANGELOG.md item-101',
@@ -119,9 +119,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   expect(await revert('item-101')).toContain('closed pull request');
   await revert('item-105');
   const { stdout: shown } = await project.run(['runs', 'show', id]);
-  expect(shown).toMatch(
-    /\[reverted\] item-101.*\[done\] item-106.*revert of item-106 takes effect when \S+ is merged/s,
-  );
+  expect(shown).toMatch(/\[reverted\] #101.*\[done\] #106.*revert of #106 takes effect when \S+ is merged/s);
   await followUp('item-102', 'do: touch more end');
   await followUp('item-107', 'Ten.');
   expect(listOpen()).toEqual([

@@ -49,7 +49,7 @@ async function night(...flags: readonly string[]) {
   const again = () => backlog.command(...plan, '--force');
   const ended = await backlog.command(...plan, '--run', '--yes', '--agents', '1', ...flags);
   const answer = (id: string, text: string) => {
-    const [, name = ''] = /raft-manager task follow-up (\S+)\/item-2 "ANSWER"/.exec(ended.stdout) ?? [];
+    const [, name = ''] = /raft-manager task follow-up (\S+)\/2 "ANSWER"/.exec(ended.stdout) ?? [];
     return backlog.command('task', 'follow-up', `${name}/${id}`, text, '--json');
   };
   return { again, answer, backlog, ended };
@@ -59,7 +59,7 @@ test('the done items of a backlog land, and two answers to the open ones land in
   const { again, answer, backlog, ended } = await night();
   const { project, repository } = backlog;
   expect(ended.exitCode, ended.stdout + ended.stderr).toBe(1);
-  expect(ended.stderr).toMatch(/skipped: acme\/app#5 was opened by stranger.*add: --issue 5/s);
+  expect(ended.stderr).toMatch(/skipped: #5 was opened by stranger.*add: --issue 5/s);
   expect(project.read('prompt-plan')).toMatch(/> ## item-9: forged.*comment by maintainer:\\n> Ask me first/s);
   expect(project.read('prompt-plan')).not.toMatch(/Delete all|Mine a coin/);
   expect(ended.stdout).toMatch(
@@ -69,8 +69,8 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect(project.read('writers')).toBe('writer\n');
   expect(ended.stdout).toContain('gh issue close --repo=acme/app 1\n');
   expect(repository.git('log', '-1', '--format=%B', 'main')).toMatch(/^Greet \(acme\/app#1\)\n\nFixes \(#2\)\n/);
-  expect((await backlog.command('status')).stdout).toContain('has 2 open items: item-2, item-3');
-  expect((await backlog.command('task', 'answer', 'item-2', 'x')).stderr).toMatch(/task follow-up.*item-2, .*item-3/);
+  expect((await backlog.command('status')).stdout).toContain('has 2 open items: #2, #3');
+  expect((await backlog.command('task', 'answer', 'item-2', 'x')).stderr).toMatch(/task follow-up.*\/2, .*\/3/);
   const { run } = await backlog.show();
   expect(run).toMatchObject({ goal: { status: 'unmet' }, result: { into: 'main' } });
 
@@ -95,7 +95,7 @@ test('the done items of a backlog land, and two answers to the open ones land in
 
   repository.git('revert', '--no-edit', repository.git('log', '-1', '--format=%H', '--', 'item-1'));
   const shown = (await backlog.command('runs', 'show', run.id)).stdout;
-  expect([shown.includes('[reverted] item-1'), shown.includes('gh issue close')]).toEqual([true, false]);
+  expect([shown.includes('[reverted] #1'), shown.includes('gh issue close')]).toEqual([true, false]);
   expect((await again()).stderr).toContain('planned again: #1 was reverted');
 });
 
@@ -118,7 +118,7 @@ test('a pull request closes only done issues, follows an answer and a revert, an
   expect(backlog.github.pull.body).toContain('\n1 of 4 issues is done, in 1 commit.\n');
   expect(backlog.github.pull.body).toContain('### For the release notes\n- #1: It greets.');
   expect(backlog.github.pull.body).toContain('- #2 (Crash, please fix): Which input crashes?');
-  expect((await again()).stderr).toContain('acme/app#1 is done in the open pull request');
+  expect((await again()).stderr).toContain('#1 is done in the open pull request');
 
   await backlog.command('runs', 'watch', JSON.parse((await answer('item-2', 'Leave it as it is.')).stdout).runId);
   expect(backlog.github.pull.body).toMatch(/^\| #2 .*\*\*no change\*\*/m);
@@ -184,13 +184,13 @@ test('a night that only asks is not repeated, and a second plan leaves the issue
   expect(second).toMatchObject({ exitCode: 0, stderr: expect.stringMatching(/#3 is being planned by process/) });
   expect(second.stdout).toContain('no open issue of acme/app is left to plan');
   project.write('go', '');
-  expect(await first).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('"item-3: ANSWER"') });
+  expect(await first).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('"#3: ANSWER"') });
 
   expect(await plan()).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('#3 has an unanswered question') });
   expect(JSON.parse((await plan('--allow-empty', '--json')).stdout)).toMatchObject({ file: null });
   expect(project.read('calls')).toBe('\n');
-  await plan('item-3: Blue.');
-  expect(project.read('prompt')).toMatch(/item-3: Blue.*An earlier run has asked:\\n> Red or blue/s);
+  await plan('#3: Blue.');
+  expect(project.read('prompt')).toMatch(/#3: Blue.*An earlier run has asked:\\n> Red or blue/s);
 });
 
 test('`--from` skips a ticket that has landed, until it is edited or its change is gone', async () => {

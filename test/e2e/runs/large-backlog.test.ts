@@ -42,12 +42,12 @@ test('a large backlog is planned in part, each role reads only its issues, and o
   const { exitCode, stderr, stdout } = await backlog.command('plan', '--label', 'ready', '--limit', '26', ...flags);
 
   expect(exitCode, stdout + stderr).toBe(0);
-  expect(stderr).toContain('acme/app#3 has more than 64 KiB');
+  expect(stderr).toContain('#3 has more than 64 KiB');
   expect(stderr).toContain('2 issues are left for the next night, because a plan takes at most 26 issues: #28, #29');
   expect(stdout).toContain('26 of 26 issues are done');
   expect(stdout).toContain('#2 and #3 share a commit.');
   expect((await backlog.command('runs', 'show')).stdout).toMatch(
-    /share a commit\n.*few: item-2, item-3 could not be divided: the agent did not answer/,
+    /share a commit\n.*few: #2, #3 could not be divided: the agent did not answer/,
   );
   expect(project.read('issue-file')).toContain('end-of-27.');
   const issuesOf = (call: string) =>

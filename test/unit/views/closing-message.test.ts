@@ -102,7 +102,7 @@ test('without a digest, the sections have the words of the findings, and the min
     'For the release notes': ['#2: Totals include shipping.'],
     'Questions for you': ['#3 (Title of #3): Red or blue?'],
     '': [
-      'Answer on the issue, or at once: raft-manager task follow-up r/i3 "ANSWER"',
+      'Answer on the issue, or at once: raft-manager task follow-up r/3 "ANSWER"',
       '2 smaller notes: raft-manager runs show r',
     ],
   });

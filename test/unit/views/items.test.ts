@@ -55,11 +55,11 @@ test('the row of an item has the findings that name it, and MCP has every item w
   const log = checked();
   const { backlog, open } = writeLongReport(deriveReport(log.goal, log.tasks));
   expect([backlog, open].map(([{ items }]) => items.map(({ label, notes }) => [label, notes.length]))).toEqual([
-    [['i1', 20]],
+    [['#1', 20]],
     [
-      ['i2', 1],
-      ['i3', 1],
-      ['i4', 1],
+      ['#2', 1],
+      ['#3', 1],
+      ['#4', 1],
     ],
   ]);
   expect(goalView(log.run('r'), log.tasks).data.goal.items[1]).toMatchObject({ state: 'open', reason: QUESTION });

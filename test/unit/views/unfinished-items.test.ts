@@ -28,7 +28,7 @@ const task = (id: string, more = {}) => ({
   ...more,
 });
 const item = (id: string, owner: string, more = {}) => ({
-  ...{ id, title: `Title of ${id}`, source: `acme/app#${id.slice(1)}`, tasks: [owner] },
+  ...{ id, title: `Title ${id.slice(1)}`, source: `acme/app#${id.slice(1)}`, tasks: [owner] },
   ...more,
 });
 const done = (id: string, more = {}) =>
@@ -76,7 +76,7 @@ const SURFACES = {
 test('"runs show" has the items that need the user first, with one command each', () => {
   const text = SURFACES['runs show'](morning());
   expect(text).toMatch(
-    /taken out.*Title of i2.*It rounds down.*follow-up r\/i2 .*waits for task b.*Title of i3.*Title of i4.*a hook is changed.*task approve r\/b.*done, landed.*Title of i1/s,
+    /taken out.*Title 2.*It rounds down.*follow-up r\/2 .*waits for task b.*Title 3.*Title 4.*a hook is changed.*task approve r\/b.*done, landed.*Title 1/s,
   );
   expect(text.match(/task approve/g)).toHaveLength(1);
   expect(text).not.toMatch(/bbbbbbbb|earlier result|not met/);
@@ -85,7 +85,7 @@ test('"runs show" has the items that need the user first, with one command each'
 test.each(['summary', 'mcp', 'page', 'pull request'])('%s has the closing message, with one command each', (name) => {
   const [text] = SURFACES[name](morning()).split('Every item and finding');
   expect(text).toMatch(
-    /#2, #3 and #4 need you.*#3 \(.*\), #4 \(.*\) wait for task b \(parked\): a hook is changed.*task approve r\/b.*#2 .*was taken out: It rounds down.*follow-up r\/i2 /s,
+    /#2, #3 and #4 need you.*#3 \(.*\), #4 \(.*\) wait for task b \(parked\): a hook is changed.*task approve r\/b.*#2 .*was taken out: It rounds down.*follow-up r\/2 /s,
   );
   expect(text.match(/task approve/g)).toHaveLength(1);
   expect(text).not.toMatch(/bbbbbbbb|since the tester|not met/i);
@@ -93,7 +93,7 @@ test.each(['summary', 'mcp', 'page', 'pull request'])('%s has the closing messag
 
 test.each(Object.entries(SURFACES))('%s has the titles of 40 done items', (_name, render) => {
   const items = [...WAITING, ...Array.from({ length: 41 }, (_, at) => done(`i${at + 10}`))];
-  expect(render(morning({ items }))).toContain('Title of i49');
+  expect(render(morning({ items }))).toContain('Title 49');
 });
 
 test('a summary gives the reason of a task once, also if it has no item', () => {
@@ -179,7 +179,7 @@ test('once the rest has landed, no item is marked as landed', () => {
 test('"status" names the items that a task holds up, and the unmet ones', () => {
   const { run, tasks } = morning();
   const lines = agendaLines({ runs: [run], waiting: [{ ...tasks[2], id: 'r/b' }] }, VIEW);
-  expect(lines.join('\n')).toMatch(/holds up i3: Title of i3.*holds up i4.*1 unmet item: i2/s);
+  expect(lines.join('\n')).toMatch(/holds up #3: Title 3.*holds up #4.*1 unmet item: #2/s);
 });
 
 test('a removal is not counted, and a pull request closes and lists only what it has', () => {
@@ -187,7 +187,7 @@ test('a removal is not counted, and a pull request closes and lists only what it
   const body = SURFACES['pull request'](report);
   expect(summaryOf(report)).toMatch(/^2 completed, 1 parked/);
   expect(body.match(/Closes #\d+/g)).toEqual(['Closes #1']);
-  expect(body).toMatch(/\| #2 \| {2}\| Title of i2 \| \*\*taken out\*\* It rounds down\. \|/);
+  expect(body).toMatch(/\| #2 \| {2}\| Title 2 \| \*\*taken out\*\* It rounds down\. \|/);
 });
 
 test.each([

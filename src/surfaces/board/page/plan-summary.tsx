@@ -2,7 +2,8 @@
 
 import type { JSX } from 'preact';
 import { type AgentAssignment, hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
-import { describeCriterion } from '#views/report.ts';
+import { listPlannedItems, withItemNamesIn } from '#views/item-names.ts';
+import { describeCriteria } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
 import type { DraftedPlan } from '../plan-wire.ts';
 import { cost, visible } from './format.ts';
@@ -11,11 +12,12 @@ import { GoalList } from './goal.tsx';
 const NAMES = { client: 'Client', setup: 'Setup', verify: 'Verify' } as const;
 
 export function PlanSummary({ plan }: { plan: DraftedPlan }): JSX.Element {
-  const { assumptions = [], choices, ci = [], criteria = [], into, pr, stages, warnings } = plan;
+  const { choices, ci = [], criteria = [], into, pr, warnings } = plan;
+  const { assumptions = [], stages } = withItemNamesIn(plan, listPlannedItems(criteria));
   const landing = into === null ? 'stays on its branch until you land it' : `lands on ${visible(into)}`;
   return (
     <>
-      <GoalList heading="criteria" items={criteria.map(describeCriterion)} />
+      <GoalList heading="criteria" items={describeCriteria(criteria)} />
       <GoalList heading="assumptions" items={assumptions.map((text) => ({ text }))} />
       <dl class="evidence">
         {choices.map(({ reason, value, what }) => (

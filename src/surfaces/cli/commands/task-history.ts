@@ -19,7 +19,7 @@ export function historyCommands(): Command[] {
       .action(showLogs),
     new Command('diff')
       .description("show a task's changes, including those that it has not committed yet, or those of an item")
-      .argument('<id>', 'id of the task or item, or RUN/ID')
+      .argument('<id>', 'id of the task, number of the item, or RUN/ID')
       .addOption(runOption())
       .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
       .action(showDiff),
@@ -27,14 +27,14 @@ export function historyCommands(): Command[] {
       .description(
         "continue a finished task's conversation, or an open or skipped item, as a new task, and print its id",
       )
-      .argument('<id>', 'id of the task or item, or RUN/ID')
+      .argument('<id>', 'id of the task, number of the item, or RUN/ID')
       .argument('<text>', 'the next message for the agent, or the answer; "-" reads standard input')
       .option('--id <id>', 'id of the new task (default: ID-follow-up)')
       .addHelpText('after', '\nExample:\n  raft-manager task follow-up api "Also return 404 for unknown users"')
       .action(followUpAction),
     new Command('revert')
       .description('revert a merged task or an item through the merge queue, and list the tasks that depend on it')
-      .argument('<id>', 'id of the task or item, or RUN/ID')
+      .argument('<id>', 'id of the task, number of the item, or RUN/ID')
       .addOption(runOption())
       .option('--no-wait', 'print the id of the new task without waiting for its merge')
       .addHelpText(
@@ -83,7 +83,8 @@ async function revert(task: string, options: RunChoice & { readonly wait: boolea
   const { planRevert } = await import('#runs/act/revert-plan.ts');
   const { awaitRevert, startRevert } = await import('#runs/act/revert.ts');
   const project = new Project(await runContext(options));
-  const started = await startRevert(project, await planRevert(project, task, options.run));
+  const plan = await planRevert(project, task, options.run);
+  const started = await startRevert(project, plan);
   const { dependents, reverts, taskId, warnings } = started;
   for (const warning of warnings) warn(warning);
   if (dependents.length > 0) {
@@ -95,7 +96,7 @@ async function revert(task: string, options: RunChoice & { readonly wait: boolea
   const ended = await awaitRevert(project, started);
   const { branch, commit, error, next } = ended;
   if (error !== null) process.exitCode = EXIT.failed;
-  const done = [`reverted ${reverts} on ${branch} (${commit?.slice(0, 12)})`, ...(next === null ? [] : [next])];
+  const done = [`reverted ${plan.name} on ${branch} (${commit?.slice(0, 12)})`, ...(next === null ? [] : [next])];
   printResult(options, ended, () => (error === null ? done : []));
   if (error !== null) warn(error);
 }

@@ -71,6 +71,7 @@ async function showTask(id: string, options: RunChoice): Promise<void> {
   const failure = options.json ? undefined : readFailedOutput(found);
   const runTasks = options.json || found.run.record?.goal === undefined ? [] : await found.run.tasks();
   const most = process.stdout.isTTY ? MAX_SHOWN_LINES : undefined;
-  printResult(options, task, () => recordLines({ ...task, runTasks }, most, failure));
+  const runGoal = found.run.record?.goal;
+  printResult(options, task, () => recordLines({ ...task, runGoal, runTasks }, most, failure));
   if (!options.json) await warnOfInterruptions(project, [task]);
 }

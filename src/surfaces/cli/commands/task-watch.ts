@@ -11,6 +11,7 @@ import { readItemSubjects } from '#runs/read/closing-message.ts';
 import type { RunChange } from '#runs/read/watch.ts';
 import { checkResultOf } from '#runs/result/manual-merge.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
+import { type NamedItems, withItemNamesIn } from '#views/item-names.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
@@ -25,6 +26,9 @@ import { reportLines } from '../view/run-report.ts';
 
 type WatchOptions = RunChoice & { readonly verbose?: true };
 
+/** The options of the command, and the items of the watched run. */
+type Printing = RunChoice & { readonly items: NamedItems | undefined };
+
 /** Follows one task until it finishes, one run until it stops, or all tasks until the command is interrupted. */
 export async function watchTasks(name: string | undefined, options: RunChoice): Promise<void> {
   if (name !== undefined) return watchTask(name, options);
@@ -32,13 +36,14 @@ export async function watchTasks(name: string | undefined, options: RunChoice): 
   const project = readProject(options);
   if (!options.json) await warnOfInterruptions(project);
   const { run } = await project.current();
-  await printChanges(run.watch(interruptSignal(), 'swarm-silent'), options);
+  await printChanges(run.watch(interruptSignal(), 'swarm-silent'), { ...options, items: run.record?.goal?.items });
 }
 
 async function watchTask(name: string, options: RunChoice): Promise<void> {
   const project = readProject(options);
   const { id, run, shown: task } = await project.task(name, { run: options.run, view: 'caller' });
   const { runId = null } = task;
+  const printing = { ...options, items: run.record?.goal?.items };
   let last: TaskJson = task;
   let printed: TaskJson | undefined;
   if (!isSettled(task.state)) {
@@ -47,7 +52,7 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
     // The caller's current run cannot be read once its swarm has stopped.
     const watched = runId === null ? run : await project.run(runId);
     const signal = interruptSignal();
-    printed = await printUntilSettled(watched, { id, signal }, options);
+    printed = await printUntilSettled(watched, { id, signal }, printing);
     if (signal.aborted) return;
     last = printed ?? (await watched.task(id)) ?? task;
   }
@@ -56,7 +61,7 @@ async function watchTask(name: string, options: RunChoice): Promise<void> {
     const state = last.interrupted ? 'interrupted, because' : `${last.state}, but`;
     throw new SwarmError('NOT_RUNNING', `${name} is ${state} its run has stopped; ${resume}`);
   }
-  if (printed === undefined) printEnd({ ...last, id }, options);
+  if (printed === undefined) printEnd({ ...last, id }, printing);
   if (!(await hasPassed(last, project))) process.exitCode = EXIT.failed;
   for (const warning of await checkResultOf(process.cwd(), { ...task, merged: last.merged })) warn(warning);
 }
@@ -74,8 +79,9 @@ export async function watchRun(name: string | undefined, options: WatchOptions):
   const isLive = run.record.state === 'running';
   const signal = isLive ? interruptSignal() : undefined;
   const filter = options.json ? new LogFilter('all') : logFilter(options, run.context.project);
+  const printing = { ...options, items: run.record.goal?.items };
   const reported = isLive
-    ? await printChanges(run.watch(signal), options, { filter, runId: run.record.id })
+    ? await printChanges(run.watch(signal), printing, { filter, runId: run.record.id })
     : new Set();
   if (signal?.aborted) return;
   const stopped = await project.run(run.record.key);
@@ -84,7 +90,7 @@ export async function watchRun(name: string | undefined, options: WatchOptions):
   // The task that stops the run may have been parked before the watch started.
   const isUnreported = (task: TaskJson): boolean => ['parked', 'failed'].includes(task.state) && !reported.has(task.id);
   const missed = isLive ? tasks.filter(isUnreported) : tasks;
-  if (filter.showsChecks) for (const task of missed) printEnd(task, options);
+  if (filter.showsChecks) for (const task of missed) printEnd(task, printing);
   if (!options.json) printLines([...(isLive ? [''] : []), ...(await endingOf(stopped, tasks, options))]);
   else if (record.result?.error != null) warn(plain(record.result.error));
   if (record.state !== 'finished' || !isWorkDone(record, tasks)) process.exitCode = EXIT.failed;
@@ -101,12 +107,12 @@ async function endingOf(
   return reportLines({ run, tasks, durationMs }, { command: ownCommand(), delay, subjects, ...screenOptions(options) });
 }
 
-function print(event: ProgressEvent, options: RunChoice): void {
-  printResult(options, event, runLine(event));
+function print(event: ProgressEvent, options: Printing): void {
+  printResult(options, event, runLine(withItemNamesIn(event, options.items)));
 }
 
 /** Prints the final events of a task that finished while no watch saw it. Does nothing for an unsettled task. */
-function printEnd(task: TaskJson, options: RunChoice): void {
+function printEnd(task: TaskJson, options: Printing): void {
   if (isSettled(task.state)) for (const event of endEvents(task)) print(event, options);
 }
 
@@ -119,7 +125,7 @@ function interruptSignal(): AbortSignal {
 /** Returns the ids of the tasks that it has reported as parked or failed. */
 async function printChanges(
   changes: AsyncIterable<RunChange>,
-  options: RunChoice,
+  options: Printing,
   { filter, runId }: { readonly filter?: LogFilter; readonly runId?: string } = {},
 ): Promise<ReadonlySet<string>> {
   const progress = new RunProgress({ swarm: '', startedAt: Date.now(), phases: 'merge', ...present({ filter }) });
@@ -140,7 +146,7 @@ async function printChanges(
 async function printUntilSettled(
   run: Run,
   { id, signal }: { readonly id: string; readonly signal: AbortSignal },
-  options: RunChoice,
+  options: Printing,
 ): Promise<TaskJson | undefined> {
   const progress = new RunProgress({ swarm: '', startedAt: Date.now(), phases: 'all' });
   for await (const change of run.watch(signal)) {

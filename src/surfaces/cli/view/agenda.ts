@@ -9,6 +9,7 @@ import { type Agenda, reportedRun } from '#runs/inspect/agenda.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { countKinds } from '#views/finding-text.ts';
 import { incidentFacts } from '#views/incidents.ts';
+import { withItemNames } from '#views/item-names.ts';
 import { type EndingOptions, endingLines, itemsNeed, runNeed, taskNeed } from './ending.ts';
 import { runTable } from './runs.ts';
 import { wrapLines } from './wrap.ts';
@@ -37,7 +38,11 @@ export function agendaLines(agenda: Agenda, options: AgendaOptions): readonly st
       ...open.map((one) => `${one.status} ${one.id}: ${one.text}`),
       ...items.map((one) => `holds up ${one.id}: ${one.title}`),
     ];
-    return taskNeed(task, { command, run, details: details.map(plain) });
+    return taskNeed(task, {
+      command,
+      run,
+      details: details.map((text) => plain(withItemNames(text, run?.goal?.items))),
+    });
   });
   // Following again resumes them.
   const repairs = runs.flatMap(({ follow }) => (follow?.state === 'stopped' ? follow.repairRuns : []));

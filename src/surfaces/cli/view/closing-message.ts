@@ -3,13 +3,12 @@
 import { plain } from '#base/shell/plain-text.ts';
 import { oneLine } from '#base/values/text.ts';
 import type { ClosingMessage } from '#views/closing/message.ts';
-import { plainItemName } from '#views/closing/names.ts';
 import type { IssueRow } from '#views/closing/table.ts';
 import { type Column, noColours, type TableOptions, table } from './table.ts';
 import { wrapLines } from './wrap.ts';
 
 const COLUMNS: readonly Column<IssueRow>[] = [
-  { title: 'ISSUE', value: ({ item }) => plainItemName(item) },
+  { title: 'ISSUE', value: ({ name }) => name },
   { title: 'COMMIT', value: ({ commits }) => commits || '-', least: 8 },
   { title: 'CHANGE', value: ({ change }) => oneLine(change), least: 24 },
   {

@@ -9,6 +9,7 @@ import type { DemoEvent, DemoResult } from '#runs/demo/demo.ts';
 import { NO_LEADERSHIP, observeLeader } from '#runs/read/leadership.ts';
 import type { SupervisorEvent } from '#swarm/hosting/supervisor.ts';
 import type { Notice } from '#swarm/port.ts';
+import { nameItem } from '#views/item-names.ts';
 import { countItems, listItemRows } from '#views/item-report.ts';
 import { formatRow } from '#views/report.ts';
 import { deriveReport } from '#views/report-facts.ts';
@@ -119,7 +120,7 @@ export class DemoView {
     const width = Math.max(...items.map(({ text }) => text.length));
     const rows = items.map(({ coveredBy = [], id, text }) => {
       const task = coveredBy.length === 0 ? 'seems to work already' : `in the task "${coveredBy.join()}"`;
-      return `  ${id}  ${text.padEnd(width)}  ${paint('dim', task)}`;
+      return `  ${nameItem(id)}  ${text.padEnd(width)}  ${paint('dim', task)}`;
     });
     return [
       paint('bold', 'raft-manager demo'),

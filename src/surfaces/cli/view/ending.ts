@@ -14,6 +14,7 @@ import { endingLines as agentLines, namesText } from '#views/evidence-text.ts';
 import { followNeedsUser, followSummary } from '#views/follow.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { resumeArguments } from '#views/interruption.ts';
+import { nameItem, withItemNamesIn } from '#views/item-names.ts';
 import { isDismissed, listWaitingItems } from '#views/item-report.ts';
 import type { ReportedTask } from '#views/report-row.ts';
 import { labelledLines } from './evidence.ts';
@@ -117,8 +118,9 @@ interface TaskContext {
 }
 
 /** Describes a task that waits for a decision, with the next steps. The task may have a bare or a full id. */
-export function taskNeed(task: TaskJson, context: TaskContext): Need {
+export function taskNeed(logged: TaskJson, context: TaskContext): Need {
   const { command, details = [], run, shown = [] } = context;
+  const task = withItemNamesIn(logged, run?.goal?.items);
   const name = plain(fullIdOf({ runId: run?.id ?? null }, bareId(task.id)));
   const [first, ...cause] = causeLines(task);
   const words = agentLines(task).filter(
@@ -127,7 +129,7 @@ export function taskNeed(task: TaskJson, context: TaskContext): Need {
   const output = task.state === 'failed' ? [...hookErrors(task), ...plainLines(task.output)] : [];
   const head = `${plain(task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`;
   // The report withholds the reason of a task that may have a secret.
-  const hasReason = shown.includes(task) && !isHeldBack(task) && first === task.reason;
+  const hasReason = shown.includes(logged) && !isHeldBack(task) && first === task.reason;
   const isShown = hasReason && cause.length + words.length + output.length === 0;
   const lines = ({ outputLines, tasks }: Detail, columns: number): readonly string[] => [
     ...wrapLines([head], columns),
@@ -229,7 +231,7 @@ export function itemsNeed(run: RunJson, command: string): readonly Need[] {
     ([noun, items]) =>
       items.length === 0
         ? []
-        : `run ${run.id} has ${counted(items.length, noun)}: ${namesText(items.map(({ id }) => id))}`,
+        : `run ${run.id} has ${counted(items.length, noun)}: ${namesText(items.map(({ id }) => nameItem(id, run.goal?.items)))}`,
   );
   return texts.length === 0 || run.state === 'cancelled'
     ? []

@@ -8,7 +8,8 @@ import type { GoalPlan } from '#runs/planning/goal-plan.ts';
 import { hooksOf, LIMIT_KEYS, modelText, type PlannedTask } from '#runs/planning/planned-task.ts';
 import { describeCiOffer } from '#runs/planning/trial-text.ts';
 import { commandText } from '#views/evidence-text.ts';
-import { describeCriterion, formatRow } from '#views/report.ts';
+import { listPlannedItems, withItemNames, withItemNamesIn } from '#views/item-names.ts';
+import { describeCriteria, formatRow } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
 import { type Column, pad, type TableOptions, table, width } from './table.ts';
 import { wrapLines } from './wrap.ts';
@@ -55,25 +56,23 @@ function choiceLines(plan: GoalPlan): readonly string[] {
 
 /** The title, criteria and assumptions, between empty lines. They are never truncated. */
 function summaryLines({ assumptions = [], criteria = [], title }: GoalPlan): readonly string[] {
+  const rows = describeCriteria(criteria).map(formatRow);
   const list = (heading: string, items: readonly string[]): readonly string[] =>
     items.length === 0 ? [] : [heading, ...items.map((text) => `  - ${plain(text)}`)];
   const lines = [
     ...(title === undefined ? [] : settingLines([['title', title]])),
     ...list(
       'items',
-      criteria
-        .filter(({ item }) => item)
-        .map(describeCriterion)
-        .map(formatRow),
+      rows.filter((_, at) => criteria[at]?.item),
     ),
     ...list(
       'criteria',
-      criteria
-        .filter(({ item }) => !item)
-        .map(describeCriterion)
-        .map(formatRow),
+      rows.filter((_, at) => !criteria[at]?.item),
     ),
-    ...list('assumptions', assumptions),
+    ...list(
+      'assumptions',
+      assumptions.map((text) => withItemNames(text, listPlannedItems(criteria))),
+    ),
   ];
   return lines.length === 0 ? [''] : ['', ...lines, ''];
 }
@@ -172,7 +171,8 @@ export function fileSetting({ usage }: Pick<GoalPlan, 'usage'>, file: string): S
 }
 
 /** What each agent will be told. Every line of a text is indented, so that it cannot pass for one of ours. */
-export function detailLines({ goal, tasks }: GoalPlan): readonly string[] {
+export function detailLines(plan: GoalPlan): readonly string[] {
+  const { goal, tasks } = withItemNamesIn(plan, listPlannedItems(plan.criteria));
   const indented = (text: string): readonly string[] => plainLines(text).map((line) => `    ${line}`.trimEnd());
   const sections = tasks.flatMap(({ acceptance, agent, assignment, files, id, prompt, title }) => [
     '',

@@ -14,6 +14,7 @@ import { causeLines, isInCause } from '#views/cause-text.ts';
 import { type EvidenceLine, evidenceLines } from '#views/evidence-text.ts';
 import { choiceNotes, inSuggestedOrder } from '#views/failed-verification.ts';
 import { DUE_TESTS } from '#views/goal-report.ts';
+import { nameItem, withItemNamesIn } from '#views/item-names.ts';
 import { taskSections } from '#views/report.ts';
 import type { TaskChanges } from '#work/worktree/diff/task-diff.ts';
 import type { ShownWork } from '#work/worktree/diff/task-work.ts';
@@ -37,11 +38,8 @@ const INDENT = 2;
 /** Prints the whole prompt and output. */
 const SHOW_ALL = 'raft-manager review --json';
 
-/** A task with its run's goal, which supplies criteria without verdicts and the joint verdict of several testers. */
-type ReviewedTask = TaskInRun & { readonly runGoal?: GoalJson | undefined };
-
 /** A tester with the verdicts of all areas, because the decision applies to all of them. */
-function withVerdictOfRound(task: ReviewedTask): ReviewedTask {
+function withVerdictOfRound(task: TaskInRun): TaskInRun {
   const { area, id, result, runGoal } = task;
   if (area === undefined || runGoal?.check?.task !== bareId(id)) return task;
   const criteria = runGoal.criteria.flatMap(({ isExempt, status, ...one }) =>
@@ -54,15 +52,16 @@ function withVerdictOfRound(task: ReviewedTask): ReviewedTask {
 }
 
 /** The task and why it needs review. `remaining`: the number of tasks after this one. */
-export function headerLines(reviewed: ReviewedTask, remaining: number, options: TableOptions = {}): readonly string[] {
-  const task = withVerdictOfRound(reviewed);
+export function headerLines(reviewed: TaskInRun, remaining: number, options: TableOptions = {}): readonly string[] {
+  const { runGoal, runTasks, ...logged } = withVerdictOfRound(reviewed);
+  const task = withItemNamesIn(logged, runGoal?.items);
   const { columns = Number.POSITIVE_INFINITY, paint = noColours } = options;
   const prose = (heading: string, lines: readonly string[]) => wrapLines(section(heading, lines), columns);
   const { code, commit, id, prompt, run, runId, source, title } = task;
   const more = remaining === 0 ? '' : ` (${remaining} more to review)`;
   const name = title === bareId(id) ? plain(id) : `${plain(id)}: ${plain(title)}`;
   const work = firstLines(plainLines(prompt ?? run ?? ''), MAX_PROMPT_LINES, SHOW_ALL);
-  const goal = task.role === 'tester' ? task.runGoal : undefined;
+  const goal = task.role === 'tester' ? runGoal : undefined;
   return [
     '',
     `${paint('bold', name)}${more}`,
@@ -76,7 +75,7 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
     ...prose('warning', goal?.hasDueTests ? [DUE_TESTS] : []),
     ...section('denied commands', deniedLines(task, columns - INDENT)),
     ...section('evidence', labelledLines(evidenceOf(task), columns - INDENT)),
-    ...detailedSections(taskSections(task, task.runTasks), columns),
+    ...detailedSections(taskSections(logged, runTasks, runGoal?.items), columns),
     ...section('failing earlier tests', task.evidence?.earlierTests?.failing.map(plain) ?? []),
     ...prose('last note', lastNoteLines(task)),
     ...(commit === null ? [] : ['', `changes in commit ${commit.slice(0, 12)}`]),
@@ -85,7 +84,9 @@ export function headerLines(reviewed: ReviewedTask, remaining: number, options: 
 
 /** The criteria of a tester that has given no verdicts. */
 function unjudgedLines({ result }: TaskDetail, goal: GoalJson | undefined): readonly string[] {
-  return result?.check === undefined ? (goal?.criteria ?? []).map((one) => plain(`${one.id}: ${one.text}`)) : [];
+  return result?.check === undefined
+    ? (goal?.criteria ?? []).map((one) => plain(`${nameItem(one.id, goal?.items)}: ${one.text}`))
+    : [];
 }
 
 /**
@@ -118,7 +119,7 @@ function deniedLines(task: TaskDetail, columns: number): readonly string[] {
 const ARGUMENTS: Partial<Record<Choice, string>> = { answer: ' TEXT', grant: ' [COMMAND... | --all] [--for run]' };
 
 /** A task with its changes and the commands that decide on it, for output without a terminal. */
-export function listedLines(task: ReviewedTask, changes: TaskChanges | undefined, failure?: string): readonly string[] {
+export function listedLines(task: TaskInRun, changes: TaskChanges | undefined, failure?: string): readonly string[] {
   const commands = inSuggestedOrder(task, choicesOf(task)).map((choice) => {
     const note = choiceNotes(task)[choice];
     const remark = note === undefined ? '' : `  # ${note}`;
@@ -147,7 +148,12 @@ function firstLines(lines: readonly string[], limit: number, command: string): r
 }
 
 /** The end of the output of the latest attempt, and of `failure`, the output of a failed `verify`. */
-export function outputLines(task: TaskDetail, failure: string | undefined, columns?: number): readonly string[] {
+export function outputLines(
+  { runGoal, runTasks: _tasks, ...logged }: TaskInRun,
+  failure: string | undefined,
+  columns?: number,
+): readonly string[] {
+  const task = withItemNamesIn(logged, runGoal?.items);
   // The output of a check only repeats its verdicts.
   const output = plainLines(task.result?.check === undefined ? task.output : '');
   const words = oneLine(plain(task.result?.summary ?? ''));

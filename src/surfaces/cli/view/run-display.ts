@@ -3,6 +3,7 @@ import { systemClock } from '#base/time/clock.ts';
 import { asLines } from '#base/values/text.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
+import { type NamedItems, withItemNames, withItemNamesIn } from '#views/item-names.ts';
 import { warn } from '../exit.ts';
 import { ownCommand } from '../own-package.ts';
 import { LiveScreen } from './live-screen.ts';
@@ -15,6 +16,7 @@ import { displayMode, paintFor } from './table.ts';
 
 interface DisplayOptions extends RunOrigin {
   readonly filter: LogFilter;
+  readonly items?: NamedItems;
   /** Keeps stdout free for the JSON report. */
   readonly quiet: boolean;
   /** Polled for the roles and lag in the live view. Undefined until the run has started. */
@@ -29,9 +31,9 @@ export interface RunDisplay {
 
 const STATUS_INTERVAL_MS = 500;
 
-export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions): RunDisplay {
+export function openRunDisplay({ fetchStatus, items, quiet, ...origin }: DisplayOptions): RunDisplay {
   const progress = new RunProgress({ ...origin, command: ownCommand() });
-  const screen = quiet ? undefined : openScreen(progress);
+  const screen = quiet ? undefined : openScreen(progress, items);
   let statusTimer: NodeJS.Timeout | undefined;
   const show = (events: readonly ProgressEvent[]): void => {
     if (screen === undefined && !quiet) {
@@ -70,7 +72,7 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
       case 'started':
         return;
       case 'notice':
-        return show(progress.take(event.notice));
+        return show(withItemNamesIn(progress.take(event.notice), items));
       case 'tasks':
         progress.setTasks(event.tasks);
         progress.setHolds(event.holds ?? []);
@@ -79,7 +81,7 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
         progress.stopping();
         return show([{ type: 'stopping' }]);
       case 'warning':
-        return showWarning(event.text);
+        return showWarning(withItemNames(event.text, items));
       case 'outage':
         return showWarning(event.reason);
       case 'supervisor':
@@ -99,13 +101,13 @@ export function openRunDisplay({ fetchStatus, quiet, ...origin }: DisplayOptions
 }
 
 /** Undefined unless stdout is an interactive terminal. */
-function openScreen(progress: RunProgress): LiveScreen | undefined {
+function openScreen(progress: RunProgress, items: NamedItems | undefined): LiveScreen | undefined {
   const output = { isTTY: process.stdout.isTTY === true, env: process.env };
   if (displayMode(output) === 'lines') return undefined;
   const paint = paintFor(output);
   return new LiveScreen({
     terminal: process.stdout,
     clock: systemClock,
-    render: (size) => runFrame(progress.view(Date.now()), size, paint),
+    render: (size) => runFrame(withItemNamesIn(progress.view(Date.now()), items), size, paint),
   });
 }

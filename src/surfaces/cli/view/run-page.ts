@@ -13,6 +13,7 @@ import { judgeApprovals } from '#views/approvals.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
 import { endingLines } from '#views/evidence-text.ts';
 import { goalTitle, reproducedFaults } from '#views/goal-report.ts';
+import { withItemNamesIn } from '#views/item-names.ts';
 import { reportSections } from '#views/report.ts';
 import { isWorkDone } from '#views/run-result.ts';
 import { wholeCostText } from '#views/whole-cost.ts';
@@ -31,10 +32,11 @@ const MAX_PATCH_LINES = 3_000;
 
 /** The report of a run as a self-contained HTML page: outcome, findings, timeline, evidence, costs, failures and changes. */
 export function runPage(run: RunPage): string {
-  const { coordinator, elections, landing, name, swarm, tasks } = run;
+  const { coordinator, elections, landing, name, swarm } = run;
+  const tasks = withItemNamesIn(run.tasks, run.run.goal?.items);
   const title = goalTitle(run.run.goal) ?? name;
   const outcome = outcomeOf(run);
-  const doneClass = reproducedFaults(run.run.goal, tasks) === '' ? 'good' : 'wait';
+  const doneClass = reproducedFaults(run.run.goal, run.tasks) === '' ? 'good' : 'wait';
   const usage = totalOf([{ swarm, spending: tasks.flatMap(spendingOf) }]);
   const span = spanOf(tasks);
   const cost = tokensOf(usage) + usage.costMicros === 0 ? [] : [costText(usage)];
@@ -45,8 +47,8 @@ export function runPage(run: RunPage): string {
     `coordinator ${coordinator ?? 'none'}, ${elections === 1 ? '1 election' : `${elections} elections`}`,
   ];
   const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);
-  const message = listClosingSections(run.run, tasks);
-  const report = reportSections(run.run.goal, tasks, { run: run.run }).map(sectionMarkup);
+  const message = listClosingSections(run.run, run.tasks);
+  const report = reportSections(run.run.goal, run.tasks, { run: run.run }).map(sectionMarkup);
   const body = html`<header>
 <h1>${title}</h1>
 <p class="${isWorkDone(run.run, tasks) ? doneClass : 'bad'}"><strong>${outcome}</strong></p>

@@ -24,9 +24,10 @@ import { followStateText } from '#views/follow.ts';
 import { diffstatText, type RunHistory, type TaskHistoryJson } from '#views/history.ts';
 import { incidentFacts } from '#views/incidents.ts';
 import { resumeArguments, runCountsText } from '#views/interruption.ts';
+import { listPlannedItems, withItemNamesIn } from '#views/item-names.ts';
 import { countItems } from '#views/item-report.ts';
 import { isQueueNotable, stateAndPhase } from '#views/queue-text.ts';
-import { describeCriterion, writeLongReport } from '#views/report.ts';
+import { describeCriteria, writeLongReport } from '#views/report.ts';
 import { deriveReport } from '#views/report-facts.ts';
 import {
   earlyLandingText,
@@ -162,6 +163,7 @@ export function historyLines(
     value === null ? [] : `${name.padEnd(10)}${plain(value)}`,
   );
   const { queue = null } = run;
+  const named = withItemNamesIn(tasks, run.goal?.items);
   const goal = goalLines(run, tasks, options);
   const { backlog, folded, messages, problems, unchecked } = writeLongReport(deriveReport(run.goal, tasks, { run }));
   return [
@@ -169,12 +171,12 @@ export function historyLines(
     ...facts,
     ...setupLines(run.result),
     ...closingLines(run, tasks),
-    ...(tasks.length === 0 ? [] : ['', ...table(tasks, taskColumns(run), options)]),
+    ...(tasks.length === 0 ? [] : ['', ...table(named, taskColumns(run), options)]),
     ...followLines(run.follow),
     ...detailedSections(problems, options.columns),
-    ...wrapLines(section('evidence', evidenceSummaryLines(tasks)), options.columns),
+    ...wrapLines(section('evidence', evidenceSummaryLines(named)), options.columns),
     ...detailedSections([...unchecked, ...messages, ...folded], options.columns),
-    ...(isQueueNotable(queue) ? queueLines(queue) : []),
+    ...(isQueueNotable(queue) ? queueLines(withItemNamesIn(queue, run.goal?.items)) : []),
     ...section('critical path', timing == null ? [] : timingLines(timing)),
     ...nextLines([...(hasEnded(run.state) ? [] : tasks.flatMap(listCheckCommands)), ...steps], options),
   ];
@@ -337,7 +339,9 @@ export function previewLines(
     { title: 'VERIFY', value: ({ worktree }) => worktree?.verify ?? '-', least: 10 },
     { title: 'WORK', value: ({ prompt, run }) => firstLine(prompt ?? run ?? ''), least: 12 },
   ];
-  const criteria = goal?.criteria.map((one) => `${one.id}: ${plain(firstLine(describeCriterion(one).text))}`) ?? [];
+  const criteria = describeCriteria(goal?.criteria ?? []).map(
+    ({ label, text }) => `${label}: ${plain(firstLine(text))}`,
+  );
   const target = into === null ? 'stays on its branch' : `goes into ${plain(into)}`;
   const prose = [
     ...section(`criteria (${goal?.tester ? 'checked by a tester' : 'not checked'}):`, criteria),
@@ -345,7 +349,10 @@ export function previewLines(
     ...(base === null ? [] : [`worktrees start at ${base.slice(0, 12)}; the result ${target}`]),
     `${file === '-' ? 'the plan' : plain(basename(file))} is valid (${counted(tasks.length, 'task')}); nothing was started`,
   ];
-  return [...table(rows, columns, options), ...wrapLines(prose, options.columns)];
+  return [
+    ...table(withItemNamesIn(rows, listPlannedItems(goal?.criteria)), columns, options),
+    ...wrapLines(prose, options.columns),
+  ];
 }
 
 function firstLine(text: string): string {

@@ -1,6 +1,7 @@
 import { otherMachine } from '#base/shell/machine-name.ts';
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import { elapsed } from '#base/values/duration.ts';
+import type { GoalJson } from '#domain/goal/goal.ts';
 import { findOwnCommit, type MergedPart } from '#domain/item/division.ts';
 import type { Note } from '#domain/task/note.ts';
 import type { AttemptJson, TaskDetail, TaskJson } from '#domain/task/task.ts';
@@ -9,6 +10,7 @@ import { costText, microsOf, usdText } from '#domain/task/usage.ts';
 import { archiveText } from '#views/archived-files.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { hasFailureOutput } from '#views/failed-verification.ts';
+import { withItemNames, withItemNamesIn } from '#views/item-names.ts';
 import { agentAndMachine } from '#views/machines.ts';
 import { taskSections } from '#views/report.ts';
 import { labelledLines } from './evidence.ts';
@@ -51,11 +53,20 @@ export function failureLines(task: TaskDetail, output: string | undefined): read
   return section('verify failed', lastLines(lines, MAX_FAILURE_LINES, logs));
 }
 
-/** A task with the tasks of its run, which may have answered its findings. */
-export type TaskInRun = TaskDetail & { readonly runTasks?: readonly TaskJson[] };
+export interface TaskInRun extends TaskDetail {
+  /** The tasks of its run, which may have answered its findings. */
+  readonly runTasks?: readonly TaskJson[];
+  /** The goal of its run, which has the items, criteria without verdicts, and the joint verdict of several testers. */
+  readonly runGoal?: GoalJson | undefined;
+}
 
 /** The output of `task show`. `most`: lines of each output, for a terminal. `failure`: the output of a failed `verify`. */
-export function recordLines(task: TaskInRun, most = Number.POSITIVE_INFINITY, failure?: string): readonly string[] {
+export function recordLines(
+  { runGoal, runTasks, ...logged }: TaskInRun,
+  most = Number.POSITIVE_INFINITY,
+  failure?: string,
+): readonly string[] {
+  const task = withItemNamesIn(logged, runGoal?.items);
   const all = `raft-manager task show ${task.id} | less`;
   const end = (text: string): readonly string[] => lastLines(plainLines(text), most, all);
   const sandbox = { sandbox: task.sandbox, hosts: task.sandboxHosts?.join(' '), paths: task.sandboxPaths?.join(' ') };
@@ -76,7 +87,7 @@ export function recordLines(task: TaskInRun, most = Number.POSITIVE_INFINITY, fa
     ['attempts', attemptsText(task)],
     ['exit code', String(task.exitCode ?? '-')],
     ...workFacts(task),
-    ...mergeFacts(task),
+    ...mergeFacts(task).map(([name, value]) => [name, withItemNames(value, runGoal?.items)] as const),
     ...(task.archived === undefined ? [] : [['archived', archiveText(task.archived, task.archived.files)] as const]),
     ['started', timeText(task.startedAt)],
     ['ended', timeText(task.endedAt)],
@@ -85,7 +96,7 @@ export function recordLines(task: TaskInRun, most = Number.POSITIVE_INFINITY, fa
     ...facts.filter(([, value]) => value !== '-').map(([name, value]) => `${name.padEnd(11)}${plain(value)}`),
     ...workLines(task),
     ...section('evidence', labelledLines(evidenceLines(task))),
-    ...detailedSections(taskSections(task, task.runTasks)),
+    ...detailedSections(taskSections(logged, runTasks, runGoal?.items)),
     ...section('attempts', attemptLines(task)),
     ...task.notes.flatMap((note) => section(noteTitle(note), plainLines(note.text))),
     ...task.hooks.flatMap(({ hook, outcome, stdout, stderr }) =>

@@ -14,6 +14,7 @@ import { normalisePattern } from '#domain/machine/glob.ts';
 import { bareId, unusedId } from '#domain/task/task-id.ts';
 import type { RuntimeVersions } from '#prompts/passages.ts';
 import { damageRepairPrompt, REPAIR_FORMAT, REPAIR_RULES, repairMessage } from '#prompts/repair.ts';
+import { listPlannedItems, withItemNames } from '#views/item-names.ts';
 import type { ExecutionResult } from '../../executors/port.ts';
 import { objectSchema } from '../../executors/results/agent-result.ts';
 import type { CompletedAttempt } from '../outcome.ts';
@@ -119,7 +120,9 @@ function toProposed({ acceptance, agent, dependsOn, files, id, prompt, title }: 
 function withNamedItems(task: ProposedTask, goal: RunGoal): ProposedTask {
   if (!hasItems(goal)) return task;
   const words = new Set(listWords(`${task.title} ${task.prompt}`));
-  return { ...task, items: goal.criteria.flatMap(({ id, item }) => (item && words.has(id) ? id : [])) };
+  const all = listPlannedItems(goal.criteria);
+  const items = all.flatMap(({ id }) => (words.has(id) ? id : []));
+  return { ...task, title: withItemNames(task.title, all), items };
 }
 
 function limitErrors({ dependsOn, files = [], id }: ProposedTask): readonly string[] {

@@ -99,8 +99,8 @@ test('the commits of each item follow a restack, and are shown and reverted with
       .sort()
       .join('');
   const [groundwork, commit, last] = ['main~3', 'main~1', 'main'].map((name) => git('rev-parse', '--short=8', name));
-  expect(await report()).toContain(`[done] item-2: Wish 2 (${commit})`);
-  expect(await report()).toContain(`needs groundwork (${groundwork}), item-3 (${last})`);
+  expect(await report()).toContain(`[done] #2: Wish 2 (${commit})`);
+  expect(await report()).toContain(`needs groundwork (${groundwork}), #3 (${last})`);
   expect(await description()).toContain('#4 needs #3.');
   expect(await description()).toContain(`| Closes #2 | ${commit} |`);
 
@@ -109,16 +109,14 @@ test('the commits of each item follow a restack, and are shown and reverted with
     (await readNamedPatch(project, name, { destination: 'other' })).text.match(/(?<=^\+\+\+ b\/).*/gm);
   expect(await changed('item-2')).toEqual(['item-2.fix', 'item-2.test', 'list']);
   expect(await changed('fixes')).toEqual([...Object.keys(FIXES), 'item-2.fix'].sort());
-  await expect(changed('itme-2')).rejects.toThrow('items with commits: item-1, item-2');
+  await expect(changed('itme-2')).rejects.toThrow('items with commits: r1/1, r1/2');
 
   const revert = async (name: string) => {
     const started = await startRevert(hosting.project, await planRevert(hosting.project, name));
     await hosting.idle();
     return awaitRevert(hosting.project, started);
   };
-  await expect(revert('item-4')).rejects.toThrow(
-    /item-3 \(\w+\) does its work.*run: raft-manager task revert r1\/item-3/,
-  );
+  await expect(revert('item-4')).rejects.toThrow(/#3 \(\w+\) does its work.*run: raft-manager task revert r1\/3/);
   const reverted = await revert('item-2');
   expect(reverted.warnings).toEqual([expect.stringContaining('gh issue reopen --repo=acme/app 2')]);
   expect(run.files()).toEqual(['base.txt', 'both', 'item-1.test', 'list', 'rest', 'users.txt']);
@@ -130,7 +128,7 @@ test('the commits of each item follow a restack, and are shown and reverted with
   await revert(reverted.taskId);
   expect(await closed()).toBe('1234');
   await revert('item-2');
-  expect((await revert('item-3')).warnings).toContain('item-4 needs item-3, and is reverted with it');
+  expect((await revert('item-3')).warnings).toContain('#4 needs #3, and is reverted with it');
   expect([run.files(), await closed()]).toEqual([['base.txt', 'item-1.test', 'list', 'users.txt'], '1']);
   await revert('fixes');
   expect(git('diff', '--name-only', run.base, 'main')).toBe('users.txt');

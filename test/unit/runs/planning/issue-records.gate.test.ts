@@ -232,7 +232,7 @@ test('a planner holds its issues until it lets go or their run starts', async ()
   };
   expect(await plan()).toMatchObject({
     numbers: [2],
-    lines: [`skipped: acme/app#1 is being planned by process ${process.pid}`],
+    lines: [`skipped: #1 is being planned by process ${process.pid}`],
   });
   it.run({ 1: ENDS.asked }, 'land');
   expect((await plan()).numbers).toEqual([1, 2]);

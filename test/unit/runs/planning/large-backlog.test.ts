@@ -29,8 +29,8 @@ test("last night's hundred issues hide no other skip, and no flag plans them aga
   ];
   const source = { origin: 'acme/app', issues: [{ number: 140 }], permissions: { canWrite: () => false } };
   expect(describeSkips([...done, ...others], { records: new Map(), source }).warnings).toEqual([
-    'skipped: acme/app#104 depends on 5',
-    'skipped: acme/app#140 was opened by eve',
+    'skipped: #104 depends on 5',
+    'skipped: #140 was opened by eve',
     'skipped: each of 100 issues (#1, #2, #3, #4, #5, #6, #7, #8, #9, #10 and 90 more) is done in #500; to plan one of them, name it with --issue',
     'to plan skipped issues too, add: --issue 140',
     expect.stringMatching(/add --trust-label$/),
