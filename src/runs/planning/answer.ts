@@ -10,6 +10,7 @@ import { quoted } from '#definitions/task-file/problems.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import { ITEM_OUTCOMES, needsNoWork } from '#domain/item/item.ts';
 import { CANNOT_ASK } from '#prompts/planner.ts';
+import { listPlannedItems, nameItem, withItemNames } from '#views/item-names.ts';
 import { describeCriteria, formatRow } from '#views/report.ts';
 import {
   ANSWER_VALUES,
@@ -26,6 +27,7 @@ import { outcomeSchema, toItemOutcome } from '#work/executors/results/item-answe
 import type { GoalSummary } from './goal-plan.ts';
 import type { CheckedAnswer } from './planner.ts';
 import { LIMIT_SHAPE, type LimitedTask } from './task-limits.ts';
+import { type TicketFile, withTicketIds } from './ticket-ids.ts';
 
 const MAX_QUESTION_CHARS = 1_000;
 
@@ -97,11 +99,15 @@ interface AnsweredPlan extends GoalSummary {
 
 /**
  * Parses and validates the planner's answer to a goal. `commandIds` are the tasks that the user has added, which may
- * also cover a criterion.
+ * also cover a criterion. The items that stand for `tickets` get their ids from that file.
  */
 export function readGoalAnswer(
   { output, structured }: Pick<ExecutionResult, 'output' | 'structured'>,
-  { commandIds, mayAsk }: { readonly commandIds: readonly string[]; readonly mayAsk: boolean },
+  {
+    commandIds,
+    mayAsk,
+    tickets,
+  }: { readonly commandIds: readonly string[]; readonly mayAsk: boolean; readonly tickets?: TicketFile | undefined },
 ): CheckedAnswer<AnsweredPlan> {
   const candidates =
     structured === undefined ? ANSWER_KEYS.map((key) => findAnswer(output, key)) : [{ value: structured }];
@@ -117,13 +123,13 @@ export function readGoalAnswer(
   const { noPlanReason, questions, tasks } = data;
   const hasTasks = Array.isArray(tasks) && tasks.length > 0;
   if (questions?.length && mayAsk) return { questions };
-  const criteria = data.criteria?.map(toCriterion);
-  const refused = refuseItems(criteria ?? [], { hasTasks });
+  const named = withTicketIds({ ...data, criteria: data.criteria?.map(toCriterion) }, tickets);
+  const refused = refuseItems(named.criteria ?? [], { hasTasks });
   if (refused !== undefined) return refused;
   if (noPlanReason && !hasTasks) return { noPlanReason };
   if (questions?.length && !hasTasks) return { errors: [CANNOT_ASK], said: questions.join(' ') };
-  const answer = readAnswer({ output, structured: found && { tasks } }, LIMIT_SHAPE);
-  return 'errors' in answer ? answer : checkPlan({ ...data, criteria, tasks: answer.tasks }, commandIds);
+  const answer = readAnswer({ output, structured: found && { tasks: named.tasks } }, LIMIT_SHAPE);
+  return 'errors' in answer ? answer : checkPlan({ ...named, tasks: answer.tasks }, commandIds);
 }
 
 /** A criterion as a task file has it. Structured output may give every item an outcome, of which `done` says nothing. */
@@ -167,7 +173,9 @@ function checkPlan(
     criteria,
     assumptions: assumptions ?? undefined,
   });
-  return { plan: { ...summary, tasks } };
+  const items = listPlannedItems(criteria);
+  const titled = tasks.map((task) => (task.title ? { ...task, title: withItemNames(task.title, items) } : task));
+  return { plan: { ...summary, tasks: titled } };
 }
 
 /** Why planning ends with these items, with the remedy; undefined if it can go on. A correction would invite the planner to drop some. */
@@ -183,7 +191,7 @@ function refuseItems(
   const lines = [
     'the planner has found no item to work on, and no tester has checked its reasons:',
     ...describeCriteria(items).map((row) => `  - ${plain(oneLine(formatRow(row)))}`),
-    `to continue, repeat the command with your answers as a further argument, such as "${plain(example?.id ?? '')}: ANSWER"`,
+    `to continue, repeat the command with your answers as a further argument, such as "${plain(nameItem(example?.id ?? ''))}: ANSWER"`,
   ];
   return { refusal: lines.join('\n'), idle: items };
 }

@@ -40,6 +40,7 @@ import {
 } from '#prompts/planner.ts';
 import { joinedSwarmOf } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
+import { listPlannedItems, withItemNames } from '#views/item-names.ts';
 import { type AgentOffer, assignmentErrors, MAX_OFFER_CHARS, offerOf } from '#work/attempt/goal/agent-offer.ts';
 import type { AnsweredTask } from '#work/attempt/goal/planner-answer.ts';
 import { runtimeVersions } from '#work/attempt/goal/runtimes.ts';
@@ -81,6 +82,7 @@ import { requireChecks } from './required-checks.ts';
 import { checkedText, composeObjective, type Objective, withReplies, withRevision } from './specification.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
 import { withTesterAreas } from './tester-areas.ts';
+import type { TicketFile } from './ticket-ids.ts';
 import { readOpenTickets } from './ticket-skips.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
@@ -206,6 +208,7 @@ async function plan(planning: Planning): Promise<GoalPlan> {
       client,
       directory,
       objective,
+      tickets,
       verifyMs,
       start: withRevision(start, revise?.text),
     }),
@@ -234,7 +237,10 @@ async function withRoles(
 ): Promise<string> {
   const { defaults, history, runGoal, topLevel } = parseTaskFile(out, text, { project: projectKeys });
   const lost = lostCriteria(current ?? {}, runGoal);
-  if (lost.length > 0) warn(`the revision changed or removed these criteria: ${lost.join(', ')}`);
+  if (lost.length > 0)
+    warn(
+      `the revision changed or removed these criteria: ${withItemNames(lost.join(', '), listPlannedItems(current?.criteria))}`,
+    );
   // Only the first draft with criteria sets `planner` and `tester`; later drafts keep the user's values.
   if (runGoal === undefined || current?.criteria !== undefined) return text;
   const isRequested = planner !== undefined || (model !== undefined && model === agent.model);
@@ -315,6 +321,7 @@ interface Consulted {
   readonly client: DetectedSetting;
   readonly directory: string | undefined;
   readonly objective: Objective;
+  readonly tickets: TicketFile | undefined;
   readonly verifyMs: Millis | undefined;
   /** The plan to fill or revise. */
   readonly start: PlanDraft;
@@ -322,7 +329,7 @@ interface Consulted {
 
 async function consult(
   planning: Planning,
-  { agent, checkout, client, directory, objective, start, verifyMs }: Consulted,
+  { agent, checkout, client, directory, objective, start, tickets, verifyMs }: Consulted,
 ): Promise<PlanDraft> {
   const cwd = enterDirectory(checkout, directory);
   const { environment, onEvent, out, revise, signal, timeoutMs = PLANNER_TIMEOUT_MS, warn } = planning;
@@ -368,7 +375,7 @@ async function consult(
   // The trial of the base measures `verify` while the planner works, so a repeated request has another time.
   const texts = { message: planningMessage(brief), subject: planningMessage({ ...brief, verifyMs: undefined }) };
   const accept = (result: ExecutionResult): CheckedAnswer<ChangedPlan & { readonly warnings: readonly string[] }> => {
-    const answer = readGoalAnswer(result, { commandIds, mayAsk });
+    const answer = readGoalAnswer(result, { commandIds, mayAsk, tickets });
     if (!('plan' in answer)) return planning.backlog ? withoutPlan(answer, planning.backlog) : answer;
     const { tasks: answered, ...said } = answer.plan;
     const named = withIssues(said, { backlog: planning.backlog, earlier: settings.runGoal?.criteria });

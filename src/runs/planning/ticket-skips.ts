@@ -15,6 +15,7 @@ import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalPlan, GoalRequest } from './goal-plan.ts';
 import type { Backlog } from './issues.ts';
 import { readSpecification } from './specification.ts';
+import type { TicketFile } from './ticket-ids.ts';
 import { chooseDivision, digestOf, listDivisions, withoutPassages } from './tickets.ts';
 
 const MAX_QUOTED_CHARS = 60;
@@ -22,7 +23,7 @@ const MAX_QUOTED_CHARS = 60;
 type Request = GoalRequest & Pick<RunContext, 'cwd'> & ReadContext & { readonly backlog: Backlog | undefined };
 
 /** What is left to plan of a file. */
-interface OpenTickets {
+interface OpenTickets extends TicketFile {
   readonly text: string;
   /** Records which items or tasks of `plan` stand for each ticket. */
   record(plan: GoalPlan): void;
@@ -55,14 +56,14 @@ export async function readOpenTickets(request: Request): Promise<OpenTickets | u
     const cause = skipped.length === 0 ? `: its text ${whyDone}. To plan it again, edit it` : '';
     throw new SwarmError('BAD_INPUT', `nothing in ${from} is left to plan${cause}`, { isEmpty: true });
   }
+  const open = divisions.map((all) =>
+    all.filter(({ end, start }) => !skipped.some((one) => one.start < end && start < one.end)),
+  );
   const record = ({ criteria = [], tasks, text: planText, title = '' }: GoalPlan): void => {
     const items = criteria.filter(({ item }) => item !== undefined && item.source === undefined);
     if (items.length === 0 && backlog !== undefined) return;
     // A planner writes no item for a single ticket.
     const groups = items.length > 0 ? items.map(({ id }) => [id]) : [tasks.map(({ id }) => id)];
-    const open = divisions.map((all) =>
-      all.filter(({ end, start }) => !skipped.some((one) => one.start < end && start < one.end)),
-    );
     // A goal such as "Only part 2" selects from the file, so a single piece of work may stand for less than a passage.
     const isSelection = goal.trim() !== '' && groups.length === 1 && skipped.length === 0;
     const titles = items.length > 0 ? items.map((item) => item.text) : [title];
@@ -80,7 +81,7 @@ export async function readOpenTickets(request: Request): Promise<OpenTickets | u
       tickets: tickets ?? [{ digest: rest, ids: groups.flat() }],
     });
   };
-  return { text, record };
+  return { text, divisions, open, issues: backlog?.items.map(({ id }) => id) ?? [], record };
 }
 
 /** Why each of the tickets with these `digests` is skipped, as a clause that follows its name. Those to plan are absent. */

@@ -18,16 +18,16 @@ export interface Passage {
 }
 
 /** One way to divide a file into tickets. */
-type Division = readonly Passage[];
+export type TicketDivision = readonly Passage[];
 
 /** The marks of a heading or a list entry, with a number or a check box. */
 const MARKER = /^\s*(?:(?:#+|[-*+]|\d+[.):]|\[[ xX]\])\s+)+/;
 
 /** The divisions of a Markdown or plain text, the coarsest first. */
-export function listDivisions(text: string): readonly Division[] {
+export function listDivisions(text: string): readonly TicketDivision[] {
   const { children: blocks } = fromMarkdown(text);
   const rangeOf = ({ position }: Nodes) => ({ start: position?.start.offset ?? 0, end: position?.end.offset ?? 0 });
-  const divide = (kind: Passage['kind'], ranges: readonly Pick<Passage, 'end' | 'start'>[]): Division => {
+  const divide = (kind: Passage['kind'], ranges: readonly Pick<Passage, 'end' | 'start'>[]): TicketDivision => {
     const counts = new Map<string, number>();
     return ranges.map(({ end, start }) => {
       const digest = digestOf(kind, text.slice(start, end).replace(MARKER, ''));
@@ -66,8 +66,11 @@ export function listDivisions(text: string): readonly Division[] {
  * The ticket of each of the `titles`, from a division that has one for each. Among several, it is the one that matches the most
  * titles, and then the coarsest. A single ticket gets the finest, because any passage around it changes when a second one is added.
  */
-export function chooseDivision(divisions: readonly Division[], titles: readonly string[]): Division | undefined {
-  const scoreOf = (division: Division): number =>
+export function chooseDivision(
+  divisions: readonly TicketDivision[],
+  titles: readonly string[],
+): TicketDivision | undefined {
+  const scoreOf = (division: TicketDivision): number =>
     division.filter(({ text }, at) => !wordsOf(text).isDisjointFrom(wordsOf(titles[at] ?? ''))).length;
   const fitting = divisions.filter(({ length }) => length === titles.length).map((one) => inOrderOf(titles, one));
   return (titles.length === 1 ? fitting.reverse() : fitting).sort((one, other) => scoreOf(other) - scoreOf(one))[0];
@@ -77,7 +80,7 @@ export function chooseDivision(divisions: readonly Division[], titles: readonly 
  * The passages in the order of the `titles`, which a planner may have sorted differently. Titles and passages are paired by the
  * number of words that occur in no other passage, the best pair first. Where that decides nothing, their positions do.
  */
-function inOrderOf(titles: readonly string[], division: Division): Division {
+function inOrderOf(titles: readonly string[], division: TicketDivision): TicketDivision {
   const words = division.map(({ text }) => wordsOf(text));
   const pairs = titles.flatMap((title, at) => {
     const owners = [...wordsOf(title)]
