@@ -2,6 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
+import { counted } from '#base/values/text.ts';
 import { wholeGoal } from '#domain/goal/specification.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import { hasEnded, type RunJson } from '#domain/run/run.ts';
@@ -9,14 +10,17 @@ import { readIssueChanges } from '#integrations/issues/changes.ts';
 import { removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { describeReading } from '#views/fixed-issues.ts';
 import { notLandedText } from '#views/landing-text.ts';
+import { requestName } from '#views/request-name.ts';
 import { takeRunLock } from '../host/lock.ts';
-import { landOnce, type TryOptions } from '../land/land-once.ts';
+import { landOnce, landsAsPullRequest, type TryOptions } from '../land/land-once.ts';
 import { hasLanded, type Landing, type LandingOutcome, landingOf } from '../land/landing-outcome.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { readPlannedGoal } from '../project/items.ts';
 import type { NamedRun } from '../project/run.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
+import { settingsOf } from '../record/settings.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
+import { readRecordedPulls } from '../result/open-pulls.ts';
 import { withStore } from './ended-store.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
 
@@ -44,6 +48,8 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   checkOutsideRun('land', id, context.environment);
   checkLandable(record);
   await warnOfIssueChanges(run, options.signal);
+  if (!landsAsPullRequest(settingsOf(context.project, record).worktrees ?? {}, options))
+    for (const warning of await listLocalLandingWarnings(run)) context.warn(warning);
   const unlock = await takeRunLock(context, key);
   const folder = runFolderOf(context.project, key);
   const stop = watchStopRequest(folder, options.signal);
@@ -58,6 +64,16 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
     unlock();
     removeIfOnlyLock(folder);
   }
+}
+
+/** What a user should know before `run` lands on a local branch. */
+export async function listLocalLandingWarnings({ context, record }: NamedRun): Promise<readonly string[]> {
+  const worktrees = record.result?.into == null ? settingsOf(context.project, record).worktrees : undefined;
+  const pulls = worktrees === undefined ? [] : await readRecordedPulls(context, worktrees, record);
+  const urls = pulls.flatMap(({ isOpen, url }) => (isOpen ? url : []));
+  if (urls.length === 0) return [];
+  const open = `${counted(urls.length, `open ${requestName(urls[0])}`)}, which a local landing neither merges nor closes`;
+  return [`this run has ${open}: ${urls.join(' ')}`];
 }
 
 function isOutage(outcome: LandingOutcome): boolean {

@@ -147,6 +147,14 @@ async function hasWork(worktrees: RunWorktrees, branch: string, { bases, head, t
   return head !== undefined && hasLandedIn(worktrees, head, tip);
 }
 
+/** Whether a landing with these options goes to a pull request, and not to a local branch. */
+export function landsAsPullRequest(
+  { pullRequest }: Pick<RunWorktrees, 'pullRequest'>,
+  { into, pr }: TryOptions,
+): boolean {
+  return pr ?? (pullRequest !== undefined && into === undefined);
+}
+
 async function targetOf(
   { pullRequest, ...worktrees }: RunWorktrees,
   options: TryOptions,
@@ -154,7 +162,7 @@ async function targetOf(
 ): Promise<RunWorktrees> {
   const { into = worktrees.into, pr } = options;
   if (into !== undefined) await checkBranchName(worktrees, into);
-  if (pullRequest !== undefined && options.into === undefined && pr === undefined) return { ...worktrees, pullRequest };
+  if (!pr && pullRequest && landsAsPullRequest({ pullRequest }, options)) return { ...worktrees, pullRequest };
   if (pr) {
     const settings = settingsOf(context.project, run);
     return { ...worktrees, pullRequest: await findPullRequestTarget(context, settings, { ...worktrees, into }) };
