@@ -87,6 +87,7 @@ export function listItemRows({
     return {
       label: nameItem(id, all),
       text: title,
+      item: id,
       outcome: { state, text: outcomeText(reported) + (hasGap ? ', with a gap' : '') },
       ...present({ evidence: explainItem(item) }),
       ...(commits && !hasState(item, 'taken-out') && { commits: { run, list: commits } }),

@@ -12,6 +12,8 @@ export interface ReportRow {
   /** The id of a finding or criterion, or the tasks that the text is about. */
   readonly label?: string;
   readonly text: string;
+  /** The id of the item, if the row is one. */
+  readonly item?: string;
   /** The verdict on a criterion. */
   readonly status?: GoalJson['criteria'][number]['status'];
   /** What has become of an item of a backlog. */

@@ -46,8 +46,11 @@ interface Continued {
   readonly run: string;
 }
 
-/** What a user can do with an item. `answer` and `try-again` continue the item itself, and `follow-up` the task that has done it. */
-export type ItemAction = 'answer' | 'follow-up' | 'revert' | 'try-again';
+/**
+ * What a user can do with an item. `answer` and `try-again` continue the item itself, and `follow-up` the task that has done it.
+ * `accept` is another try that keeps its known damage.
+ */
+export type ItemAction = 'accept' | 'answer' | 'follow-up' | 'revert' | 'try-again';
 
 /** The `state` that the JSON has for each case. */
 const DOCUMENTED: Readonly<Record<ItemState['is'], ItemJson['state']>> = {
@@ -135,9 +138,9 @@ export function listItemActions(item: ItemJson): readonly ItemAction[] {
       return ['answer', ...revert];
     case 'left-out':
     case 'taken-out':
-      return ['try-again', ...revert];
+      return ['try-again', ...(item.damage ? (['accept'] as const) : []), ...revert];
     case 'done':
-      return item.commits && item.pullRequest ? ['follow-up', ...revert] : revert;
+      return item.commits ? ['follow-up', ...revert] : revert;
     case 'duplicate':
     case 'no-change':
     case 'pending':

@@ -1,11 +1,12 @@
-/** Continues the conversation of a finished task, or an open or skipped item, as a new task. */
+/** Continues the conversation of a finished task, or an item, as a new task. */
 
 import { hasCode, ifCode, invariant, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { DEFAULT_CHECKS } from '#definitions/task-file/checks.ts';
 import { SHARED_KEYS, writeKeys } from '#definitions/task-file/fields.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
-import { formatAnswerSource } from '#domain/item/item.ts';
+import { formatFollowUpSource } from '#domain/item/action-tasks.ts';
+import { formatAnswerSource, type ItemJson } from '#domain/item/item.ts';
 import { listItemActions, takesFollowUp } from '#domain/item/item-state.ts';
 import { findItemPull } from '#domain/item/pulls.ts';
 import { awaitsLanding, hasEnded, type RunJson } from '#domain/run/run.ts';
@@ -15,17 +16,18 @@ import { namesText } from '#views/evidence-text.ts';
 import { formatItemArgument, nameItem } from '#views/item-names.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { secretWarning } from '#views/secrets.ts';
+import { describeFollowUp, type FollowUpSubject, type TaskDestination } from '#views/task-effects.ts';
 import { commitOf, resultBranch } from '#work/git/place.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { fetchResult } from '#work/worktree/result/result-branch.ts';
 import { historyNameOf } from '../inspect/transcript.ts';
-import { keepsTarget, planContinuation, withheldTarget } from '../prepare/continuation.ts';
-import { destinationIn, type RunDestination } from '../prepare/destination.ts';
+import { planContinuation, withheldTarget } from '../prepare/continuation.ts';
+import { findDestination } from '../prepare/destination.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
-import type { FoundItem } from '../project/items.ts';
 import { findItem } from '../project/items.ts';
 import type { FoundTask, Project } from '../project/project.ts';
-import type { Run } from '../project/run.ts';
+import type { NamedRun, Run } from '../project/run.ts';
+import { findBacklogKey } from '../read/later-items.ts';
 import type { RunContext } from '../record/context.ts';
 import type { AddRequest } from '../submit/add.ts';
 import { isSharedResult } from '../submit/worktree-plan.ts';
@@ -53,14 +55,65 @@ export interface FollowUp {
   readonly warnings: readonly string[];
 }
 
+/** A follow-up that is ready to be started. */
+export interface PlannedFollowUp extends FollowUpWork {
+  readonly request: FollowUpRequest;
+  readonly destination: TaskDestination;
+  /** What will happen, as sentences for the user. */
+  readonly effects: readonly string[];
+}
+
+interface FollowUpWork {
+  readonly subject: FollowUpSubject;
+  /** The new task, with a bare id. */
+  readonly spec: TaskSpec;
+  /** The run that gets it, unless that has ended. Then `continuation` is the new run. */
+  readonly earlier: Run;
+  readonly continuation?: PlannedRun;
+  /** The run on whose result it builds. Default: `earlier`. */
+  readonly base?: RunJson;
+}
+
 /**
- * Adds the follow-up to the run of the finished task, or starts a new run with the same settings if that has ended. A
- * stopped run is resumed for it, and its failed and parked tasks stay as they are.
+ * Plans a follow-up in the run of the finished task, or in a new run with the same settings if that has ended. Nothing is
+ * changed, and no process is started.
  *
- * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task or an item that `takesFollowUp`; BAD_INPUT; DUPLICATE_TASK; NOT_RUNNING for
- *   a task without a run whose swarm is down; the errors of starting a run.
+ * @throws SwarmError UNKNOWN_TASK; WRONG_STATE unless it is a finished prompt task, or an item for which `listItemActions` has a
+ *   follow-up; BAD_INPUT; the errors of planning a run.
  */
-export async function addFollowUp(project: Project, request: FollowUpRequest): Promise<FollowUp> {
+export async function planFollowUp(project: Project, request: FollowUpRequest): Promise<PlannedFollowUp> {
+  const work = await findWork(project, request);
+  const { continuation: newRun, earlier, spec, subject } = work;
+  const items = subject.kind === 'task' ? subject.items : [subject.item];
+  const found = await findDestination(project.context, { run: earlier.record, newRun, items });
+  const destination = spec.worktree === undefined ? { ...found, into: null, pullRequestBase: null, pulls: [] } : found;
+  return {
+    ...work,
+    request,
+    destination,
+    effects: describeFollowUp(subject, destination, (work.base ?? earlier.record)?.goal?.items),
+  };
+}
+
+/**
+ * Adds the task of a planned follow-up. A stopped run is resumed for it, and its failed and parked tasks stay as they are.
+ *
+ * @throws SwarmError DUPLICATE_TASK; NOT_RUNNING for a task without a run whose swarm is down; the errors of starting a run.
+ */
+export async function startFollowUp(project: Project, plan: PlannedFollowUp): Promise<FollowUp> {
+  const { earlier, request, subject } = plan;
+  try {
+    return await add(project, plan);
+  } catch (error) {
+    // A run that is landing takes no tasks, and is about to end.
+    const isLanding = earlier.record?.state === 'running' && hasCode(error, 'WRONG_STATE', 'NOT_RUNNING');
+    if (!isLanding || 'task' in subject) throw error;
+    await (earlier as NamedRun).wait({});
+    return startFollowUp(project, await planFollowUp(project, request));
+  }
+}
+
+async function findWork(project: Project, request: FollowUpRequest): Promise<FollowUpWork> {
   if (request.id?.includes('/'))
     throw new SwarmError('BAD_INPUT', `invalid id ${request.id}: expected an id without a run`);
   const item = await findItem(project, request.task);
@@ -71,45 +124,47 @@ export async function addFollowUp(project: Project, request: FollowUpRequest): P
       : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
   invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
-  const author = listItemActions(item.item).includes('follow-up') ? item.item.commits?.at(-1)?.task : undefined;
-  if (author === undefined) return followItem(project, item, request);
-  return followTask(project, await project.task(item.run.fullId(author)), { ...request, item: item.item.id });
+  // What a user says about an item of an earlier night is an outdated answer if a later night has done the issue.
+  const isOfBacklog = findBacklogKey(item.run.record) === item.first.record.key;
+  const author =
+    isOfBacklog && listItemActions(item.item).includes('follow-up') ? item.item.commits?.at(-1)?.task : undefined;
+  if (author !== undefined) return followTask(project, await project.task(item.run.fullId(author)), request, item.item);
+  return { ...(await planItemFollowUp(item, request)), earlier: item.ongoing ?? item.run, base: item.base };
 }
 
-async function followItem(project: Project, found: FoundItem, request: FollowUpRequest): Promise<FollowUp> {
-  const run = found.ongoing ?? found.run;
-  const addition = await planItemFollowUp(found, request);
-  try {
-    return await add(project, run, { ...addition, base: found.base });
-  } catch (error) {
-    // A run that is landing takes no tasks, and is about to end.
-    if (run.record.state !== 'running' || !hasCode(error, 'WRONG_STATE', 'NOT_RUNNING')) throw error;
-    await run.wait({});
-    return addFollowUp(project, request);
-  }
-}
-
-/** Adds the follow-up of a task. `request.item` is the one of its items that the user has named. */
+/** The follow-up of a task. `named` is the one of its items that the user has named. */
 async function followTask(
-  project: Project,
+  { context }: Project,
   found: FoundTask,
-  request: FollowUpRequest & { readonly item?: string },
-): Promise<FollowUp> {
-  const { record } = found.run;
-  const item = request.item ?? findProposedItem(found);
-  const spec = await specOf(found, request);
+  request: FollowUpRequest,
+  named?: ItemJson,
+): Promise<FollowUpWork> {
+  const { run: earlier, task } = found;
+  const { record } = earlier;
+  const item = named?.id ?? findProposedItem(found);
   const pull = item === undefined ? undefined : findItemPull(record?.pulls, item);
-  const scoped = {
-    ...spec,
-    ...(pull && { prompt: `${spec.prompt}\n\nThis follow-up is only about ${pull.items.join(', ')}.` }),
-  };
-  if (record && hasEnded(record.state))
-    return add(project, found.run, {
-      spec: scoped,
-      continuation: await planContinuation(project.context, scoped, record, pull),
-    });
+  const scope = pull?.items.join(', ') ?? item;
+  const whole = await specOf(found, request);
+  const spec = { ...whole, ...(scope && { prompt: `${whole.prompt}\n\nThis follow-up is only about ${scope}.` }) };
+  const items = record?.goal?.items?.filter(({ run, tasks }) => !run && tasks.includes(bareId(task.id))) ?? [];
+  const subject: FollowUpSubject = named
+    ? { kind: 'item', item: named.id, task }
+    : {
+        kind: 'task',
+        task,
+        items: items.map(({ id }) => id),
+        unanswered: items.filter(takesFollowUp).map(({ id }) => id),
+      };
   // The source makes it work on the item, whose pull request then gets its commit.
-  return add(project, found.run, { spec: { ...scoped, ...(item && { source: formatAnswerSource(item) }) } });
+  if (record === undefined || !hasEnded(record.state))
+    return { earlier, subject, spec: { ...spec, ...(item && { source: formatAnswerSource(item) }) } };
+  if (item === undefined)
+    return { earlier, subject, spec, continuation: await planContinuation(context, spec, record) };
+  // The new run has no items, so the source and `itemsOf` link it to this one.
+  const linked = { ...spec, source: formatFollowUpSource(earlier.fullId(item)) };
+  const planned = await planContinuation(context, linked, record, pull);
+  const settings = { ...planned.settings, itemsOf: findBacklogKey(record) };
+  return { earlier, subject, spec: linked, continuation: { ...planned, settings } };
 }
 
 /** An item of a task that has a pull request of its own. @throws SwarmError WRONG_STATE if the task has work in several. */
@@ -124,15 +179,8 @@ function findProposedItem({ run: { record }, task }: FoundTask): string | undefi
   throw new SwarmError('WRONG_STATE', `${task.id} has work in several pull requests; ${remedy}`);
 }
 
-async function add(
-  project: Project,
-  earlier: Run,
-  {
-    base = earlier.record,
-    continuation,
-    spec,
-  }: { readonly spec: TaskSpec; readonly continuation?: PlannedRun; readonly base?: RunJson },
-): Promise<FollowUp> {
+async function add(project: Project, work: FollowUpWork): Promise<FollowUp> {
+  const { earlier, base = earlier.record, continuation, spec } = work;
   const [{ context }, { record }] = [project, earlier];
   const isNewRun = continuation !== undefined;
   const addition = isNewRun ? { continuation } : { ...(await inResult(context, spec, record)), renewsBase: true };
@@ -167,14 +215,6 @@ async function specOf({ run, task }: FoundTask, request: FollowUpRequest): Promi
   const takenIds = (await run.tasks()).map((sibling) => sibling.id);
   const { id = followUpId(task.id, takenIds), text } = request;
   return followUpSpec({ task, spec, history: historyNameOf({ run, task }) }, { id, text });
-}
-
-/** Where `addFollowUp` would put its task. */
-export function followUpDestination({ run: { context, record: run }, task }: FoundTask): RunDestination {
-  const destination = destinationIn(context, run);
-  if (run === undefined) return destination;
-  const isDelivered = task.worktree !== null && (destination.placement !== 'new' || keepsTarget(context, run));
-  return { ...destination, ...(!isDelivered && { into: null, pullRequestBase: null }) };
 }
 
 /**

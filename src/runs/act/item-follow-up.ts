@@ -16,6 +16,7 @@ import { hasEnded } from '#domain/run/run.ts';
 import { isRevert } from '#domain/task/reverts.ts';
 import { asBlock } from '#prompts/blocks.ts';
 import { nameItem } from '#views/item-names.ts';
+import type { FollowUpSubject } from '#views/task-effects.ts';
 import { planContinuation } from '../prepare/continuation.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { type FoundItem, readPlannedGoal } from '../project/items.ts';
@@ -37,7 +38,7 @@ const ACCEPTANCE =
 export async function planItemFollowUp(
   found: FoundItem,
   request: { readonly id?: string | undefined; readonly text: string },
-): Promise<{ readonly spec: TaskSpec; readonly continuation?: PlannedRun }> {
+): Promise<{ readonly spec: TaskSpec; readonly subject: FollowUpSubject; readonly continuation?: PlannedRun }> {
   const { base, item, ongoing: run = found.run } = found;
   const { context, record } = run;
   const name = nameItem(item.id, found.first.record.goal?.items);
@@ -72,13 +73,21 @@ export async function planItemFollowUp(
       accepts ? ACCEPTANCE : `The user has answered, which overrides the goal:\n${text}`,
     )),
   };
-  if (!hasEnded(record.state)) return { spec };
+  const waiting =
+    found.first.record.goal?.items?.flatMap((one) => (hasState(one, 'open') && one.of === item.id ? one.id : [])) ?? [];
+  const subject = {
+    kind: accepts ? 'accept' : hasState(item, 'open') ? 'answer' : 'try-again',
+    item: item.id,
+    waiting,
+    damage: accepts,
+  } as const;
+  if (!hasEnded(record.state)) return { spec, subject };
   const planned = await planContinuation(
     context,
     { ...spec, ...(spec.worktree && { worktree: { ...spec.worktree, run: base.id } }) },
     base,
   );
-  return { spec, continuation: await withOpenItems(planned, found) };
+  return { spec, subject, continuation: await withOpenItems(planned, found) };
 }
 
 /** The work of a task that continues an item. `answer` is the paragraph of its prompt with the user's words. */

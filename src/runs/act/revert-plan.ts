@@ -3,18 +3,23 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
+import { withRevertedItems } from '#domain/item/collect.ts';
+import type { ItemJson } from '#domain/item/item.ts';
 import { findPendingRevert, hasEnded, type RunJson } from '#domain/run/run.ts';
 import { markReverted } from '#domain/task/reverts.ts';
 import { isPrompt, PROMPT_WORK, type TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { executorOf } from '#swarm/data-dir/roster.ts';
+import { formatIssueCommands } from '#views/fixed-issues.ts';
+import { nameItem } from '#views/item-names.ts';
 import { describeArrival, nameRevertedWork } from '#views/pending-reverts.ts';
+import { describeRevert, type RevertScope, type TaskDestination } from '#views/task-effects.ts';
 import { commitOf } from '#work/git/place.ts';
 import { checkRepository } from '#work/worktree/checkout/check.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import { findCommitsToRevert } from '#work/worktree/result/revert.ts';
 import { planContinuation } from '../prepare/continuation.ts';
-import { destinationAfter, destinationIn, type RunDestination } from '../prepare/destination.ts';
+import { findDestination } from '../prepare/destination.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { planResume } from '../prepare/resume.ts';
 import { type FoundItem, findTaskOrItem } from '../project/items.ts';
@@ -34,15 +39,17 @@ export interface PlannedRevert {
   /** The full id of the merged task, or `RUN/ITEM`. */
   readonly reverts: string;
   readonly name: RevertTarget['name'];
-  readonly items: RevertTarget['items'];
-  readonly sources: RevertTarget['sources'];
   /** The tasks that depend on the merged task, with full ids. */
   readonly dependents: readonly Pick<TaskJson, 'id' | 'state'>[];
   /** The new task, with a bare id. */
   readonly spec: TaskSpec;
   /** The run that has the latest form of the result; undefined for the default run. */
   readonly run: RunJson | undefined;
-  readonly destination: RunDestination;
+  readonly destination: TaskDestination;
+  /** What will happen, as sentences for the user. */
+  readonly effects: readonly string[];
+  /** Warnings that are known before the start. */
+  readonly warnings: readonly string[];
   /** The new run that makes the revert. Present if `run` has ended. */
   readonly newRun?: PlannedRun;
 }
@@ -60,7 +67,7 @@ export async function planRevert(project: Project, name: string, runName?: strin
   const [origin, tasks] = [named.run, markReverted(await project.tasks())];
   await checkNotPending(project, named);
   const target = selectWork(named, tasks);
-  const { items, sources, task } = target;
+  const { task } = target;
   const run = origin.record && (await latestRun(project, origin.record, tasks));
   const spec = await origin.spec(task.id);
   const runId = run?.id ?? null;
@@ -87,15 +94,54 @@ export async function planRevert(project: Project, name: string, runName?: strin
     },
   );
   const dependents = target.dependents.map(({ id, state }) => ({ id, state }));
-  const plan = { reverts: target.id, name: target.name, items, sources, dependents, spec: revert, run };
-  if (isNewRun) {
-    const newRun = await planRevertRun(context, revert, run);
-    return { ...plan, newRun, destination: destinationAfter(run, newRun) };
-  }
-  // The task must not be added to a run that cannot be resumed here.
-  if (run !== undefined && run.state !== 'running')
-    await planResume({ run: run.key }, {}, { ...context, warn: () => undefined });
-  return { ...plan, destination: destinationIn(context, run) };
+  const newRun = await prepareRun(context, revert, run);
+  const items = origin.record?.goal?.items ?? [];
+  const { reverted, ...scope } = findRevertedItems(target, items);
+  const destination = await findDestination(context, { run, newRun, items: scope.leaving, reverted });
+  return {
+    ...{ reverts: target.id, name: target.name, dependents, spec: revert, run, destination, ...present({ newRun }) },
+    effects: describeRevert({ ...scope, commits: found.commits.length, dependents }, destination, items),
+    warnings: listWarnings(target, items),
+  };
+}
+
+/** Plans the new run for the revert `spec` if `run` has ended. A stopped run must not get the task unless it can be resumed here. */
+async function prepareRun(
+  context: RunContext,
+  spec: TaskSpec,
+  run: RunJson | undefined,
+): Promise<PlannedRun | undefined> {
+  if (run === undefined || run.state === 'running') return undefined;
+  if (hasEnded(run.state)) return planRevertRun(context, spec, run);
+  await planResume({ run: run.key }, {}, { ...context, warn: () => undefined });
+  return undefined;
+}
+
+/** What the revert of `target` makes of the `items` of its run. `reverted` has the ids of all that are then reverted, if it changes any. */
+function findRevertedItems(
+  { items: named, task }: RevertTarget,
+  items: readonly ItemJson[],
+): Pick<RevertScope, 'leaving' | 'staying' | 'task'> & { readonly reverted: readonly string[] | undefined } {
+  const partOf = bareId(task.id);
+  const after = withRevertedItems(items, named.length === 0 ? [{ id: partOf }] : named.map((id) => ({ id, partOf })));
+  const list = (wanted: ItemJson['state']) => after.flatMap(({ id, state }) => (state === wanted ? id : []));
+  const leaving = after.flatMap(({ id, state }, at) => (state === items[at]?.state ? [] : id));
+  const reverted = leaving.length === 0 ? undefined : list('reverted');
+  return { leaving, staying: list('done'), reverted, ...(named.length === 0 && { task: task.id }) };
+}
+
+/** Names the items that are reverted because they need the named one, and the issues that a revert does not reopen. */
+function listWarnings(
+  { items: [named = '', ...others], sources }: RevertTarget,
+  items: readonly ItemJson[],
+): readonly string[] {
+  const issues = sources.map((source) => nameItem(items.find((item) => item.source === source)?.id ?? source, items));
+  return [
+    ...others.map((id) => `${nameItem(id, items)} needs ${nameItem(named, items)}, and is reverted with it`),
+    ...formatIssueCommands('reopen', sources).map(
+      (command) => `if this work has closed ${issues.join(', ')}, the revert leaves that so; to reopen: ${command}`,
+    ),
+  ];
 }
 
 /** Refuses to repeat a revert that has only failed to arrive, and says how to deliver it. */

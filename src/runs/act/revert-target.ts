@@ -2,6 +2,7 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { listIssueSources } from '#base/values/issue-source.ts';
+import { formatFollowUpSource } from '#domain/item/action-tasks.ts';
 import { collectItems, listSharingItems } from '#domain/item/collect.ts';
 import { listKeptCommits, undoesMergedWork } from '#domain/item/delivery.ts';
 import { listMergedCommits } from '#domain/item/division.ts';
@@ -28,7 +29,7 @@ export interface RevertTarget {
   readonly id: string;
   /** The same for people, as in `RUN/#12`. */
   readonly name: string;
-  /** The tasks that depend on a task. */
+  /** The tasks that depend on a task, or that follow up the items in later runs. */
   readonly dependents: readonly TaskJson[];
   /** The commits, oldest first, each with the task that has added it. */
   readonly commits: readonly { readonly commit: string; readonly task: TaskJson }[];
@@ -141,12 +142,16 @@ function selectItem({ item: named, run: { record } }: FoundItem, tasks: readonly
     const remedy = `to revert all of its task, run: raft-manager task revert ${task.id}`;
     throw new SwarmError('WRONG_STATE', `cannot revert ${name}: ${cause}; ${remedy}`);
   }
+  const sources = ids.map((id) => formatFollowUpSource(qualifiedId(record.id, id)));
+  const dependents = tasks.filter(
+    ({ revertedBy, source, state }) => sources.includes(source ?? '') && state !== 'cancelled' && !revertedBy,
+  );
   return {
     task: first.task,
     items: ids,
     id: qualifiedId(record.id, item.id),
     name,
-    dependents: [],
+    dependents,
     commits,
     sources: listIssueSources(leaving.items),
   };

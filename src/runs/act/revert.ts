@@ -3,8 +3,6 @@
 import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { isSettled, type TaskDetail, type TaskJson } from '#domain/task/task.ts';
 import type { WorktreeSpec } from '#domain/task/worktree.ts';
-import { formatIssueCommands } from '#views/fixed-issues.ts';
-import { nameItem } from '#views/item-names.ts';
 import { landCommand } from '#views/landing-text.ts';
 import { requestName } from '#views/request-name.ts';
 import { resultBranch } from '#work/git/place.ts';
@@ -53,20 +51,8 @@ export async function startRevert(project: Project, plan: PlannedRevert): Promis
   const addition = newRun === undefined ? { tasks: [spec], renewsBase: true } : { continuation: newRun };
   const added = await run.add(addition, { resume: 'always' });
   const found = await project.task(added.result.taskIds[0] ?? spec.id);
-  const warnings = [...warningsAfter(added, found.run), ...itemWarnings(plan), ...issueWarnings(plan)];
+  const warnings = [...warningsAfter(added, found.run), ...plan.warnings];
   return describe({ reverts, dependents, isNewRun: newRun !== undefined, warnings }, found);
-}
-
-/** Names the items that are reverted because they need the one that the user has named. */
-function itemWarnings({ items: [named, ...others] }: PlannedRevert): readonly string[] {
-  return others.map((id) => `${nameItem(id)} needs ${nameItem(named ?? '')}, and is reverted with it`);
-}
-
-/** Names the issues of the reverted work, because a revert does not reopen one that it has closed. */
-function issueWarnings({ sources }: PlannedRevert): readonly string[] {
-  return formatIssueCommands('reopen', sources).map(
-    (command) => `if this work has closed ${sources.join(', ')}, the revert leaves that so; to reopen: ${command}`,
-  );
 }
 
 function warningsAfter(

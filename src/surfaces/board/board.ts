@@ -13,6 +13,7 @@ import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '#swarm/port.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { withItemNames } from '#views/item-names.ts';
+import type { ItemOffer } from '#views/item-offer.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
 import { requestName } from '#views/request-name.ts';
@@ -148,6 +149,10 @@ export class Board {
     if (this.#options.source.live === undefined) this.#showDisconnected();
     void this.#readTitles();
     this.#scheduleFlush();
+  }
+
+  showItemOffers(itemOffers: readonly ItemOffer[]): void {
+    this.#setFoot({ itemOffers });
   }
 
   onNotice(notice: Notice): void {

@@ -5,6 +5,7 @@ import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { systemClock } from '#base/time/clock.ts';
 import { present } from '#base/values/present.ts';
 import type { RunJson } from '#domain/run/run.ts';
+import { readItemOffers } from '#runs/inspect/item-offers.ts';
 import { runTitleOf } from '#runs/inspect/run-title.ts';
 import { Project } from '#runs/project/project.ts';
 import type { NamedRun, Run } from '#runs/project/run.ts';
@@ -208,6 +209,7 @@ export class BoardRuns implements ShownRuns {
     const places = this.#placesOfRuns().set(this.#default, home);
     // Cards first, so that a page never shows the end of a run with the cards from before it.
     await Promise.all([...places].map(([view, place]) => view.moveTo(place)));
+    await this.#showItemOffers(places);
     this.#listing = listing;
     this.#settings = new Map(runs.map((run) => [run.key, this.#settingsOf(run)]));
     const entries = runs.map((run) => {
@@ -222,6 +224,11 @@ export class BoardRuns implements ShownRuns {
     }
     this.#switchTo(shown);
     for (const runId of this.#views.keys()) if (!runs.some((run) => run.id === runId)) this.#drop(runId);
+  }
+
+  async #showItemOffers(places: ReadonlyMap<RunView, RunPlace>): Promise<void> {
+    for (const [view, { run }] of places)
+      if (run?.record?.goal?.items) view.board.showItemOffers(await readItemOffers(run.record, this.#runs));
   }
 
   #placesOfRuns(): Map<RunView, RunPlace> {

@@ -26,15 +26,15 @@ import {
 import { streamOutput } from './board.ts';
 import { readBaseFile, readReviewedChanges } from './changes.ts';
 import { type ConversationSource, checksOf, conversationPage } from './conversation.ts';
-import { followUp, previewFollowUp, previewRevert, revert } from './history-actions.ts';
+import { followUpAction, type HistoryAction, previewAction, revertAction, startAction } from './history-actions.ts';
 import { decoded, httpError, notAllowed, readBody, streamTo } from './http.ts';
 import { openedTask } from './opened-task.ts';
 import { readOutput, transcriptPage } from './output.ts';
 import { checkPlan, goalRequestOf, streamPlan, type WaitingPlanners, waitingPlanner } from './plan-actions.ts';
 import type { ShownRuns } from './project.ts';
-import { cancelRun, followRun, landRun, resumeRun, startRun, stopRun } from './run-actions.ts';
+import { cancelRun, followRun, landRun, previewLanding, resumeRun, startRun, stopRun } from './run-actions.ts';
 import type { ShownRun } from './run-view.ts';
-import type { OutputPage, StartedTask, ToldCard } from './task-wire.ts';
+import type { OutputPage, ToldCard } from './task-wire.ts';
 import type { AddedTask, Card } from './wire.ts';
 
 export interface Services {
@@ -126,7 +126,7 @@ const RUN_ROUTES: Routes = {
   },
   'resume/': { POST: runHandler(resumeRun) },
   'cancel/': { POST: runHandler(cancelRun) },
-  'land/': { POST: runHandler(landRun) },
+  'land/': { GET: ({ name = '' }, { actor }) => previewLanding(actor, name), POST: runHandler(landRun) },
   'follow/': { POST: runHandler(followRun) },
   'stop/': { POST: runHandler(stopRun) },
 };
@@ -180,8 +180,8 @@ const TASK_ROUTES: Routes = {
     },
   },
   'tasks/ID/checks': { GET: async (call, services) => checksOf(await conversationOf(call, services)) },
-  'tasks/ID/follow-up': historyRoute(previewFollowUp, followUp),
-  'tasks/ID/revert': historyRoute(previewRevert, revert),
+  'tasks/ID/follow-up': historyRoute(followUpAction),
+  'tasks/ID/revert': historyRoute(revertAction),
   'tasks/ID/decide': { POST: taskHandler(decide) },
   'tasks/ID/comment': { POST: taskHandler(comment) },
   'tasks/ID/tell': { POST: messageHandler(tell) },
@@ -237,16 +237,17 @@ function numberIn(query: URLSearchParams, name: string): number | undefined {
   throw httpError(400, `${name}: expected the number of an item`);
 }
 
-/** Creates a route that previews and starts a new task for a finished one, also in a run that has ended. */
-function historyRoute(
-  preview: (actor: Actor, task: string) => Promise<object>,
-  start: (actor: Actor, task: string, body: unknown) => Promise<StartedTask>,
-): Routes[string] {
+/** Creates a route that previews and starts a new task for a finished one or an item, also in a run that has ended. */
+function historyRoute(action: HistoryAction): Routes[string] {
   return {
-    GET: async ({ id, name }, { actor, runs }) => preview(actor, await taskNameOf(await runs.find(name), id)),
+    async GET({ id, name, query }, { actor, runs }) {
+      const task = await taskNameOf(await runs.find(name), id);
+      return previewAction(actor, (project) => action.plan(project, task, query.get('text') || undefined));
+    },
     async POST({ id, name, request }, { actor, runs }) {
-      const body = await readBody(request);
-      return start(actor, await taskNameOf(await runs.find(name), id), body).finally(() => runs.refresh());
+      const { text, version } = action.parse(await readBody(request));
+      const task = await taskNameOf(await runs.find(name), id);
+      return startAction(actor, (project) => action.plan(project, task, text), version).finally(() => runs.refresh());
     },
   };
 }

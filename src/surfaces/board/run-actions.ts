@@ -14,7 +14,7 @@ import { readOptions, shapeOf } from '#definitions/task-file/surface-schemas.ts'
 import { objectId } from '#domain/commands/evidence-schema.ts';
 import { microsOf } from '#domain/task/usage.ts';
 import { cancelRun as cancel } from '#runs/act/cancel.ts';
-import { landEndedRun } from '#runs/act/land-ended.ts';
+import { landEndedRun, listLocalLandingWarnings } from '#runs/act/land-ended.ts';
 import { stopRun as stop } from '#runs/act/stop.ts';
 import { detachFollower } from '#runs/follow/detach.ts';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
@@ -30,7 +30,7 @@ import type { RunContext } from '#runs/record/context.ts';
 import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import type { Actor } from './actions.ts';
 import type { FailingBase } from './plan-wire.ts';
-import type { Landed, Refused } from './wire.ts';
+import type { Landed, LandingPreview, Refused } from './wire.ts';
 
 const text = z.string().trim().min(1, 'must not be empty');
 
@@ -142,6 +142,10 @@ export async function stopRun({ context }: Actor, run: string, body: unknown): P
   parse(z.strictObject({}), body);
   const found = await new Project(context).run(run);
   return publicRun((await stop(found)).runs[0] ?? found.record);
+}
+
+export async function previewLanding({ context }: Actor, run: string): Promise<LandingPreview> {
+  return { warnings: await listLocalLandingWarnings(await new Project(context).run(run)) };
 }
 
 export async function landRun({ context, signal }: Actor, run: string, body: unknown): Promise<Landed> {

@@ -10,10 +10,10 @@
  * | GET  /api/tasks/ID/base-file?base=COMMIT&path=PATH | `BaseFile` |
  * | GET  /api/tasks/ID/conversation | `ConversationPage`: the latest items; `?from=N` starts at item `N`, `?before=N` ends before it |
  * | GET  /api/tasks/ID/checks  | `Checks` |
- * | GET  /api/tasks/ID/follow-up | `Destination` |
- * | POST /api/tasks/ID/follow-up | `{text}` → `StartedTask` |
+ * | GET  /api/tasks/ID/follow-up | `TaskPreview`; `?text=TEXT` for that text. Here and in the next three routes, `ID` may name an item |
+ * | POST /api/tasks/ID/follow-up | `{text, version?}` → `StartedTask` |
  * | GET  /api/tasks/ID/revert  | `RevertPreview` |
- * | POST /api/tasks/ID/revert  | `{}` → `StartedTask` |
+ * | POST /api/tasks/ID/revert  | `{version?}` → `StartedTask` |
  * | POST /api/tasks/ID/decide  | `Decision` → `Card` |
  * | POST /api/tasks/ID/comment | `LineComment` → `Card`; it does not resume the task |
  * | POST /api/tasks/ID/request-changes | `Review` → `ToldCard` |
@@ -23,6 +23,7 @@
 
 import type { LineComment } from '#views/line-comments.ts';
 import type { ReportSection } from '#views/report.ts';
+import type { TaskDestination } from '#views/task-effects.ts';
 import type { Card, Choice, Priority } from './wire.ts';
 
 export interface OpenedTask extends Card {
@@ -145,19 +146,16 @@ export interface Checks {
   readonly hasOlder: boolean;
 }
 
-/** Where a follow-up or a revert would run and land. */
-export interface Destination {
-  /** The run that receives the task, or whose result a new run continues. Null for the default run. */
-  readonly runId: string | null;
-  /** `added`: to that run. `resumed`: the run has stopped, and is resumed for it. `new`: the run has ended. */
-  readonly placement: 'added' | 'resumed' | 'new';
-  /** The branch on which the result lands when the run finishes; null if it stays on the result branch. */
-  readonly into: string | null;
-  /** The base branch of the pull request that is opened instead; null if there is none. */
-  readonly pullRequestBase: string | null;
+/** What a follow-up or a revert would do. */
+export interface TaskPreview extends TaskDestination {
+  /** Sentences for display. */
+  readonly effects: readonly string[];
+  readonly warnings: readonly string[];
+  /** Names this preview. A request with another version is rejected. */
+  readonly version: string;
 }
 
-export interface RevertPreview extends Destination {
+export interface RevertPreview extends TaskPreview {
   /** The commit that added the task to the result, or the last of several. */
   readonly commit: string;
   /** How many commits before it are reverted too. Absent if none is. */

@@ -24,6 +24,7 @@
  * | GET  /api/runs/RUN/timing  | `{timing}`: `RunTiming` or null |
  * | POST /api/runs/RUN/resume  | `ResumeRequest` → the record, with `warnings` |
  * | POST /api/runs/RUN/cancel  | `{}` → the record of the run |
+ * | GET  /api/runs/RUN/land    | `LandingPreview` |
  * | POST /api/runs/RUN/land    | `LandRequest` → `Landed` |
  * | POST /api/runs/RUN/follow  | `ResumeRequest`, and `followBots` → the record of the followed run |
  * | POST /api/runs/RUN/stop    | `{}` → the record of the run |
@@ -37,6 +38,7 @@
 import type { AccountHold } from '#domain/commands/command.ts';
 import type { GoalJson, TaskRole } from '#domain/goal/goal.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
+import type { ItemOffer } from '#views/item-offer.ts';
 import type { ReportList, ReportSection } from '#views/report.ts';
 
 /** `manifest.json` in the build directory of the page. The server serves only these files. */
@@ -206,6 +208,8 @@ export interface Foot {
     /** The closing message of a backlog that has stopped. A list without a heading is a paragraph. */
     readonly message?: readonly ReportList[];
   };
+  /** What can be done with each item of a backlog. Empty or absent for other runs. */
+  readonly itemOffers?: readonly ItemOffer[];
   /** Null if there is no coordinator or no node is reachable. */
   readonly coordinator: string | null;
   /** `lag` is the number of log entries by which a member trails the newest entry. */
@@ -274,6 +278,11 @@ export interface LandRequest {
 export interface ResumeRequest {
   readonly budgetUsd?: number | null;
   readonly budgetTokens?: number | null;
+}
+
+/** What to know before a landing on a local branch. */
+export interface LandingPreview {
+  readonly warnings: readonly string[];
 }
 
 export interface Landed {

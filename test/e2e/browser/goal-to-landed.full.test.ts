@@ -163,7 +163,7 @@ async function inspectParser({ expectAccessible, page, repository, tab, view }: 
 async function followUp(job: Job, first: string): Promise<string> {
   const { dialog, files, page, press, shown, view } = job;
   await page.getByRole('button', { name: 'Revert…' }).click();
-  await dialog.getByText('Document them (completed)').waitFor();
+  await dialog.getByText(/are not reverted: .*docs \(completed\)/).waitFor();
   await press('Close');
   await page.getByRole('button', { name: 'Follow up…' }).click();
   await dialog.getByText(`starts a new run that continues the result of ${first}`).waitFor();

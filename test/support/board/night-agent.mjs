@@ -34,7 +34,8 @@ function check() {
 
 async function code() {
   const isFollowUp = task.includes('follow-up');
-  const own = issues.filter((issue) => (isFollowUp ? task.startsWith(`${idOf(issue)}-`) : issue.task === task));
+  const isAbout = (id) => task.startsWith(`${id}-`) || prompt.includes(`only about ${id}.`);
+  const own = issues.filter((issue) => (isFollowUp ? isAbout(idOf(issue)) : issue.task === task));
   while (existsSync(join(here, `hold-${task}`))) await setTimeout(50);
   for (const folder of ['src', 'test']) mkdirSync(folder, { recursive: true });
   for (const issue of own) {

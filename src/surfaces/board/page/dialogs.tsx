@@ -6,7 +6,7 @@ import { AddTask } from './add-task.tsx';
 import { dependentsOf } from './arrange.ts';
 import { labelOf } from './card.tsx';
 import { visible } from './format.ts';
-import { FollowUpDialog, RevertDialog } from './history-dialogs.tsx';
+import { HistoryDialog } from './history-dialogs.tsx';
 import { ItemDialog } from './item-dialog.tsx';
 import { HELP, hasLetterKeys, setLetterKeys } from './keys.ts';
 import { CloseButton, closeDialog, Modal } from './modal.tsx';
@@ -33,10 +33,8 @@ export function Dialogs(): JSX.Element | null {
       return <DecideCheck card={current.card} choice={current.choice} />;
     case 'unsent':
       return <UnsentComments card={current.card} choice={current.choice} />;
-    case 'follow-up':
-      return <FollowUpDialog card={current.card} />;
-    case 'revert':
-      return <RevertDialog card={current.card} />;
+    case 'history':
+      return <HistoryDialog action={current.action} subject={current.subject} />;
     case 'item':
       return <ItemDialog item={current.item} />;
     case 'run':

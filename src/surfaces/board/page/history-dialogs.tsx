@@ -1,16 +1,29 @@
-/** The dialogs that follow up on a finished task and revert a merged one. Both say where the new task will land. */
+/** The dialog that follows up or reverts a task or an item. The server says what will happen. */
 import { effect } from '@preact/signals';
 import type { JSX } from 'preact';
+import { ACCEPTING_ANSWER } from '#domain/item/item.ts';
+import type { ItemAction } from '#domain/item/item-state.ts';
 import { lineCommentText } from '#views/line-comments.ts';
-import { requestName } from '#views/request-name.ts';
-import type { Destination, OpenedTask, RevertPreview, StartedTask } from '../task-wire.ts';
+import type { OpenedTask, StartedTask, TaskPreview } from '../task-wire.ts';
 import type { Card } from '../wire.ts';
+import type { View } from './address.ts';
 import { draft, draftOf } from './drafts.ts';
 import { visible } from './format.ts';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
 import { request, useFetch } from './requests.ts';
 import { removalOfUnsent, unsentComments } from './review-state.ts';
-import { cards, currentRun, dialog, nameOf, notice, open, runName, showRun, showSuccess, taskPath } from './state.ts';
+import {
+  dialog,
+  type HistorySubject,
+  keepRun,
+  nameOf,
+  notice,
+  open,
+  runName,
+  showRun,
+  showSuccess,
+  taskPath,
+} from './state.ts';
 
 /** The buttons that open the dialogs. Their ids are the targets of keyboard shortcuts. */
 export function HistoryActions({ card, task }: { card: Card; task: OpenedTask | undefined }): JSX.Element {
@@ -22,10 +35,10 @@ export function HistoryActions({ card, task }: { card: Card; task: OpenedTask | 
       removalOfUnsent(card.id)();
       draft(card.id, '');
     }
-    dialog.value = { kind: 'follow-up', card };
+    dialog.value = { kind: 'history', action: 'follow-up', subject: card };
   };
   const revert = (): void => {
-    dialog.value = { kind: 'revert', card };
+    dialog.value = { kind: 'history', action: 'revert', subject: card };
   };
   return (
     <>
@@ -43,155 +56,142 @@ export function HistoryActions({ card, task }: { card: Card; task: OpenedTask | 
   );
 }
 
-function draftKey({ id }: Card): string {
+function draftKey({ id }: HistorySubject): string {
   return `${id}/follow-up`;
 }
 
-export function FollowUpDialog({ card }: { card: Card }): JSX.Element {
-  const path = taskPath(card.id, '/follow-up');
-  const preview = useFetch<Destination>(path, 0, 0);
+interface ActionTexts {
+  readonly name: string;
+  /** The label of the text field. Absent for an action without text. */
+  readonly field?: string;
+  /** The label of the button that starts it. Default: the name and the subject. */
+  readonly confirm?: string;
+}
+
+export const ACTION_TEXTS: Readonly<Record<ItemAction, ActionTexts>> = {
+  answer: { name: 'Answer', field: 'Your answer', confirm: 'Send answer' },
+  'try-again': { name: 'Try again', field: 'What should the agent do differently?', confirm: 'Start another try' },
+  accept: { name: 'Accept', confirm: 'Accept with the damage' },
+  'follow-up': { name: 'Follow up', field: 'What should the agent do next?', confirm: 'Start follow-up' },
+  revert: { name: 'Revert' },
+};
+
+interface HistoryProps {
+  readonly action: ItemAction;
+  readonly subject: HistorySubject;
+}
+
+export function HistoryDialog({ action, subject }: HistoryProps): JSX.Element {
+  const { confirm, field, name } = ACTION_TEXTS[action];
+  const { label = 'task', title } = subject;
+  const text = action === 'accept' ? ACCEPTING_ANSWER : draftOf(draftKey(subject));
   const { error, isBusy, submit } = useSubmission();
-  const text = draftOf(draftKey(card));
+  // A request fails if the preview is outdated, so each failure renews it.
+  const { error: refusal, value } = useFetch<TaskPreview>(pathOf({ action, subject }, text), error.value, 0);
+  const preview = refusal === undefined ? value : undefined;
   const send = (event: Event): void => {
     event.preventDefault();
-    if (text.trim() === '') return;
-    const name = runName.value;
-    void submit(async () => {
-      const started = await request<StartedTask>(path, { body: { text } });
-      if (name === runName.value) draft(draftKey(card), '');
-      show(started, 'follow-up');
-    });
+    if (preview !== undefined && (field === undefined || text.trim() !== ''))
+      void submit(() => start({ action, subject }, preview, text));
   };
   return (
-    <Modal name="Follow up">
+    <Modal name={visible(`${name} ${subject.label ?? 'this task'}${field === undefined ? '?' : ''}`)}>
       <form
         onSubmit={send}
-        onKeyDown={(event) => event.key === 'Enter' && (event.ctrlKey || event.metaKey) && send(event)}
+        onKeyDown={(event) => field && event.key === 'Enter' && (event.ctrlKey || event.metaKey) && send(event)}
       >
-        <Title card={card} />
-        <label for="follow-up-text">What should the agent do next?</label>
-        <textarea
-          id="follow-up-text"
-          dir="auto"
-          required
-          value={text}
-          onInput={({ currentTarget }) => draft(draftKey(card), currentTarget.value)}
-        />
-        {preview.value !== undefined && <p>{destinationText('The follow-up', preview.value)}</p>}
-        {card.state !== 'completed' && card.branch !== null && (
-          <p class="caution">This task was not merged, so the follow-up starts without its changes.</p>
-        )}
-        <DialogError text={error.value ?? preview.error} />
-        {isBusy && <p role="status">Starting the follow-up…</p>}
+        <p class="quoted" dir="auto">
+          {visible(title)}
+        </p>
+        <TextField action={action} subject={subject} />
+        <Sentences texts={preview?.effects} />
+        <Sentences texts={preview?.warnings} class="caution" />
+        <DialogError text={refusal ?? error.value} />
+        <p role="status">{isBusy ? 'Starting…' : (preview ?? refusal) === undefined && 'Checking…'}</p>
         <div class="buttons">
+          {/* Without a field this button has the focus, so that a stray keystroke starts nothing. */}
           <button type="button" onClick={closeDialog}>
             Close
           </button>
-          <button type="submit" class="primary" aria-disabled={isBusy}>
-            Start follow-up
-          </button>
+          {refusal === undefined && (
+            <button type="submit" class={field ? 'primary' : 'danger'} aria-disabled={isBusy || preview === undefined}>
+              {confirm ?? visible(`${name} ${label}`)}
+            </button>
+          )}
         </div>
       </form>
     </Modal>
   );
 }
 
-export function RevertDialog({ card }: { card: Card }): JSX.Element {
-  const path = taskPath(card.id, '/revert');
-  const { error: refusal, value: preview } = useFetch<RevertPreview>(path, 0, 0);
-  const { error, isBusy, submit } = useSubmission();
-  const send = async (): Promise<void> => show(await request<StartedTask>(path, { body: {} }), 'revert');
-  return (
-    <Modal name="Revert this task?">
-      <Title card={card} />
-      {preview !== undefined && (
-        <>
-          <p>
-            A new task reverts commit <code>{preview.commit.slice(0, 12)}</code>
-            {preview.earlierCommits && ` and ${preview.earlierCommits} before it`} and goes through the merge queue.{' '}
-            {destinationText('It', preview)}
-          </p>
-          <Dependents dependents={preview.dependents} />
-        </>
-      )}
-      <DialogError text={error.value ?? refusal} />
-      <p role="status">{isBusy ? 'Starting the revert…' : (preview ?? refusal) === undefined && 'Checking…'}</p>
-      <div class="buttons">
-        {/* The first button has the focus, so that a stray keystroke cannot revert the task. */}
-        <button type="button" onClick={closeDialog}>
-          Close
-        </button>
-        {preview !== undefined && (
-          <button type="button" class="danger" aria-disabled={isBusy} onClick={() => void submit(send)}>
-            Revert task
-          </button>
-        )}
-      </div>
-    </Modal>
-  );
-}
-
-function Title({ card }: { card: Card }): JSX.Element {
-  return (
-    <p class="quoted" dir="auto">
-      {visible(card.title)}
-    </p>
-  );
-}
-
-const MAX_DEPENDENTS = 8;
-
-function Dependents({ dependents }: Pick<RevertPreview, 'dependents'>): JSX.Element {
-  const { length } = dependents;
-  if (length === 0) return <p>No task depends on it.</p>;
+function TextField({ action, subject }: HistoryProps): JSX.Element | null {
+  const { field } = ACTION_TEXTS[action];
+  if (field === undefined) return null;
   return (
     <>
-      <p class="caution">
-        {length === 1 ? 'One task depends on it and is' : `${length} tasks depend on it and are`} not reverted:
-      </p>
-      <ul>
-        {dependents.slice(0, MAX_DEPENDENTS).map(({ id, runId, state }) => (
-          <li key={`${runId}/${id}`}>
-            <bdi>
-              {visible(nameOf(runId) === runName.value ? (cards.value.get(id)?.title ?? id) : `${nameOf(runId)}/${id}`)}
-            </bdi>{' '}
-            ({state})
-          </li>
-        ))}
-        {length > MAX_DEPENDENTS && <li>{length - MAX_DEPENDENTS} more</li>}
-      </ul>
+      {action !== 'follow-up' && <Sentences texts={subject.details?.split('\n')} />}
+      <label for="follow-up-text">{field}</label>
+      <textarea
+        id="follow-up-text"
+        dir="auto"
+        required
+        value={draftOf(draftKey(subject))}
+        onInput={({ currentTarget }) => draft(draftKey(subject), currentTarget.value)}
+      />
     </>
   );
 }
 
-function destinationText(subject: string, { into, placement, pullRequestBase, runId }: Destination): string {
-  if (runId === null) return `${subject} is added to the default run.`;
-  const run = {
-    added: `is added to run ${runId}`,
-    resumed: `is added to run ${runId}, which is resumed`,
-    new: `starts a new run that continues the result of ${runId}`,
-  }[placement];
-  const landing =
-    pullRequestBase !== null
-      ? `When the run finishes, it opens a ${requestName(currentRun.value)} against ${pullRequestBase}.`
-      : into === null
-        ? 'The run does not land by itself.'
-        : `When the run finishes, it lands on ${into}.`;
-  return visible(`${subject} ${run}. ${landing}`);
+/** The route of an action. Only the accepting answer changes what a follow-up does, so no other `text` needs a new preview. */
+function pathOf({ action, subject }: HistoryProps, text = ''): string {
+  if (action === 'revert') return taskPath(subject.id, '/revert');
+  return taskPath(
+    subject.id,
+    `/follow-up${text.trim().toLowerCase() === ACCEPTING_ANSWER ? `?text=${ACCEPTING_ANSWER}` : ''}`,
+  );
 }
 
-/** Displays the run that does the work, and opens the new task once the page has that run. */
-function show({ id, isNewRun, runId, warnings }: StartedTask, kind: 'follow-up' | 'revert'): void {
+/** Starts the task. The page then shows it, unless the subject is an item, whose row has the progress. @throws RequestError */
+async function start({ action, subject }: HistoryProps, preview: TaskPreview, text: string): Promise<void> {
+  const [run, isItem] = [runName.value, subject.label !== undefined];
+  if (isItem) keepRun();
+  const body = { version: preview.version, ...(action !== 'revert' && { text }) };
+  const started = await request<StartedTask>(pathOf({ action, subject }), { body });
+  if (action !== 'revert' && run === runName.value) draft(draftKey(subject), '');
+  const done = started.isNewRun ? `Started run ${nameOf(started.runId)}` : `Added ${started.id}`;
+  const unseen = started.warnings.filter((warning) => !preview.warnings.includes(warning));
+  if (unseen.length === 0) showSuccess(done);
+  else notice.value = { text: [done, ...unseen].join('\n'), kind: 'warning' };
+  if (!isItem) showTask(started, action === 'revert' ? 'about' : 'conversation');
+}
+
+/** One paragraph for each text of the server. */
+export function Sentences({
+  texts = [],
+  ...style
+}: {
+  texts: readonly string[] | undefined;
+  class?: string;
+}): JSX.Element {
+  return (
+    <>
+      {texts.map((text) => (
+        <p key={text} {...style}>
+          {visible(text)}
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** Displays the run of a task, and opens the task once the page has that run. */
+export function showTask({ id, runId }: Pick<StartedTask, 'id' | 'runId'>, view: View): void {
   const [before, name] = [runName.value, nameOf(runId)];
-  const done = isNewRun ? `Started run ${name}` : `Added ${id}`;
-  if (warnings.length === 0) showSuccess(done);
-  else notice.value = { text: [done, ...warnings].join('\n'), kind: 'warning' };
-  const openTask = (): void => open(id, kind === 'revert' ? 'about' : 'conversation');
-  if (name === before) return openTask();
+  if (name === before) return open(id, view);
   showRun(name);
   const stop = effect(() => {
     if (runName.value === before) return;
     stop();
-    if (runName.value === name) openTask();
+    if (runName.value === name) open(id, view);
   });
 }

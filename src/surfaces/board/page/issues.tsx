@@ -7,6 +7,7 @@ import { markOf, type ReportRow } from '#views/report-row.ts';
 import { Prose } from './fold.tsx';
 import { capitalized, visible } from './format.ts';
 import { issues, selectedIssue, shownIssues } from './issue-state.ts';
+import { ItemActions, ItemProgress, offerOf } from './item-actions.tsx';
 import { focusPanel } from './keys.ts';
 import { PullRequestLink, WebLink } from './pull-request.tsx';
 import { cards, dialog, foot, open } from './state.ts';
@@ -69,6 +70,7 @@ function Issue({ row }: { row: ReportRow }): JSX.Element {
         {mark && (
           <StatusLabel status={{ kind: waitReason ? 'review' : mark.tone, label: visible(capitalized(mark.label)) }} />
         )}
+        <ItemProgress row={row} />
       </td>
       <td class="issue-evidence" colSpan={hasChange ? 1 : hasPullRequests.value ? 3 : 2}>
         <Evidence row={row} />
@@ -90,7 +92,9 @@ function Issue({ row }: { row: ReportRow }): JSX.Element {
       {hasChange && hasPullRequests.value && (
         <td class="issue-pull">{pullRequest && <PullRequestLink url={pullRequest} />}</td>
       )}
-      <td class="issue-actions"></td>
+      <td class="issue-actions">
+        <ItemActions row={row} />
+      </td>
     </tr>
   );
 }
@@ -104,7 +108,7 @@ function pullRequestOf({ commits, pullRequest }: ReportRow): string | undefined 
 /** The start of the evidence or the question, which expands to all of it with the notes and the tasks. */
 function Evidence({ row }: { row: ReportRow }): JSX.Element {
   const { evidence, findingCount = 0, label, notes = [], pullRequest, tasks = [], waitReason } = row;
-  const text = [waitReason, evidence].filter(Boolean).join('\n');
+  const text = [offerOf(row)?.latest?.reason, waitReason, evidence].filter(Boolean).join('\n');
   const others = notes.filter((note) => note !== pullRequest && note !== waitReason);
   return (
     <details class="fold">

@@ -103,11 +103,12 @@ export interface FetchState<T> {
   readonly error?: string;
 }
 
-/** Fetches `path`, and refetches it when `version` changes, at most once per `everyMs`. */
-export function useFetch<T extends object>(path: string, version: unknown, everyMs: number): FetchState<T> {
+/** Fetches `path` if there is one, and refetches it when `version` changes, at most once per `everyMs`. */
+export function useFetch<T extends object>(path: string | undefined, version: unknown, everyMs: number): FetchState<T> {
   const latest = useSignal<FetchState<T> & { readonly path: string }>({ path: '' });
   const lastRequest = useRef({ path: '', at: 0 });
   useEffect(() => {
+    if (path === undefined) return;
     const pause = lastRequest.current.path === path ? lastRequest.current.at + everyMs - Date.now() : 0;
     const timer = setTimeout(async () => {
       lastRequest.current = { path, at: Date.now() };

@@ -3,13 +3,14 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { requestName } from '#views/request-name.ts';
-import type { ResumeRequest, RunEntry } from '../wire.ts';
+import type { LandingPreview, ResumeRequest, RunEntry } from '../wire.ts';
 import { capitalized, visible } from './format.ts';
+import { Sentences } from './history-dialogs.tsx';
 import { closeDialog, DialogError, Modal, useSubmission } from './modal.tsx';
-import { request } from './requests.ts';
+import { request, useFetch } from './requests.ts';
 import { changeRun, counts, currentRun, foot, nameOf, notice, type RunChoice, runPath, showSuccess } from './state.ts';
 
-type DialogTexts = Readonly<Record<'busy' | 'effect' | 'name', string>>;
+type DialogTexts = Readonly<Record<'busy' | 'effect' | 'name', string> & { branchField?: string }>;
 
 const RUN_DIALOGS: Readonly<Record<Exclude<RunChoice, 'pr'>, DialogTexts>> = {
   resume: {
@@ -24,6 +25,7 @@ const RUN_DIALOGS: Readonly<Record<Exclude<RunChoice, 'pr'>, DialogTexts>> = {
   },
   land: {
     name: 'Land run',
+    branchField: 'Target branch (defaults to the current branch)',
     busy: 'Verifying and landing the result…',
     effect: 'Its result is verified in a clean checkout, and then merged into the target branch.',
   },
@@ -46,17 +48,19 @@ export function dialogTexts(action: RunChoice, run: RunEntry): DialogTexts {
   const noun = requestName(run);
   return {
     name: `Open ${noun}`,
+    branchField: 'Base branch (optional)',
     busy: `Pushing the result and opening the ${noun}…`,
     effect: `Its result is pushed, and a ${noun} is opened for it. No local branch changes.`,
   };
 }
 
 export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry }): JSX.Element {
-  const { busy, effect, name } = dialogTexts(action, run);
+  const { branchField, busy, effect, name } = dialogTexts(action, run);
   const { error, isBusy, submit } = useSubmission();
   const { maxCostUsd = null, maxTokens = null } =
     action === 'resume' || action === 'follow' ? (foot.peek()?.budget ?? {}) : {};
   const into = useSignal(run.into ?? '');
+  const landing = useLandingPreview(action, run);
   const budgetUsd = useSignal(String(maxCostUsd));
   const budgetTokens = useSignal(String(maxTokens));
   const send = (): Promise<void> => {
@@ -78,7 +82,7 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          void submit(send);
+          if (landing !== undefined) void submit(send);
         }}
       >
         {(action === 'land' || action === 'pr') && <GoalWarning />}
@@ -86,11 +90,9 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
           {visible(run.title ?? nameOf(run.id))}
         </p>
         <p>{effect}</p>
+        <Sentences texts={landing?.warnings.map(capitalized)} class="caution" />
         <ReviewWarning action={action} />
-        {action === 'land' && (
-          <Field id="land-into" name="Target branch (defaults to the current branch)" text={into} />
-        )}
-        {action === 'pr' && <Field id="land-into" name="Base branch (optional)" text={into} />}
+        {branchField && <Field id="land-into" name={branchField} text={into} />}
         {maxCostUsd !== null && <Field id="budget-usd" name="Total budget in US dollars" text={budgetUsd} step="any" />}
         {maxTokens !== null && <Field id="budget-tokens" name="Total budget in tokens" text={budgetTokens} step="1" />}
         {(maxCostUsd ?? maxTokens) !== null && <p>An empty field removes that limit.</p>}
@@ -101,13 +103,24 @@ export function RunDialog({ action, run }: { action: RunChoice; run: RunEntry })
           <button type="button" autofocus onClick={closeDialog}>
             Close
           </button>
-          <button type="submit" class={action === 'cancel' ? 'danger' : 'primary'} aria-disabled={isBusy}>
+          <button
+            type="submit"
+            class={action === 'cancel' ? 'danger' : 'primary'}
+            aria-disabled={isBusy || landing === undefined}
+          >
             {name}
           </button>
         </div>
       </form>
     </Modal>
   );
+}
+
+/** The warnings before a local landing; undefined until they are known. Other actions have none. */
+function useLandingPreview(action: RunChoice, { id }: RunEntry): LandingPreview | undefined {
+  const { error, value } = useFetch<LandingPreview>(action === 'land' ? runPath('/land', nameOf(id)) : undefined, 0, 0);
+  if (action !== 'land') return { warnings: [] };
+  return error === undefined ? value : { warnings: [error] };
 }
 
 /** Says that the goal of the displayed run was not shown to work. */

@@ -1,6 +1,7 @@
 /** The state of the page and the user actions on it. Components read the signals and call the functions. */
 
 import { batch, computed, signal } from '@preact/signals';
+import type { ItemAction } from '#domain/item/item-state.ts';
 import { hasFailedVerification } from '#views/failed-verification.ts';
 import type { ReportRow } from '#views/report-row.ts';
 import type { Decision, Message, Review, Revision, ToldCard } from '../task-wire.ts';
@@ -33,10 +34,17 @@ export type Connection =
 /** `pr` lands a run as a pull request. */
 export type RunChoice = RunAction | 'pr';
 
+/** What a follow-up or a revert is about: a task, or an item with its name and with its question or fault. */
+export interface HistorySubject extends Pick<Card, 'id' | 'title'> {
+  readonly label?: string | undefined;
+  readonly details?: string | undefined;
+}
+
 /** A modal dialog. */
 export type Dialog =
   | { readonly kind: 'add' | 'keys' | 'plan' | 'runs' }
-  | { readonly kind: 'cancel' | 'follow-up' | 'revert'; readonly card: Card }
+  | { readonly kind: 'cancel'; readonly card: Card }
+  | { readonly kind: 'history'; readonly action: ItemAction; readonly subject: HistorySubject }
   | { readonly kind: 'check'; readonly card: Card; readonly choice: 'approve' | 'cancel' }
   | { readonly kind: 'unsent'; readonly card: Card; readonly choice: 'approve' | 'retry' }
   | { readonly kind: 'item'; readonly item: ReportRow }

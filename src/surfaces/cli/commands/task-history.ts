@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { plain } from '#base/shell/plain-text.ts';
 import { Project } from '#runs/project/project.ts';
 import { EXIT, warn } from '../exit.ts';
 import { warnOfInterruptions } from '../interrupted-runs.ts';
@@ -24,9 +25,7 @@ export function historyCommands(): Command[] {
       .addHelpText('after', '\nExample:\n  raft-manager task diff parser')
       .action(showDiff),
     new Command('follow-up')
-      .description(
-        "continue a finished task's conversation, or an open or skipped item, as a new task, and print its id",
-      )
+      .description("continue a finished task's conversation, or an item, as a new task, and print its id")
       .argument('<id>', 'id of the task, number of the item, or RUN/ID')
       .argument('<text>', 'the next message for the agent, or the answer; "-" reads standard input')
       .option('--id <id>', 'id of the new task (default: ID-follow-up)')
@@ -65,14 +64,21 @@ async function showDiff(id: string, options: RunChoice): Promise<void> {
   else process.stdout.write(isTTY ? patchForTerminal(patch.text, tableOptions().paint) : patch.text);
 }
 
+/** Says what a follow-up or a revert is about to do. Standard output has only its result. */
+function printEffects(effects: readonly string[], { json }: ReachOptions): void {
+  if (!json) for (const sentence of effects) process.stderr.write(`${plain(sentence)}\n`);
+}
+
 async function followUpAction(
   task: string,
   text: string,
   options: ReachOptions & { readonly id?: string },
 ): Promise<void> {
-  const { addFollowUp } = await import('#runs/act/follow-up.ts');
+  const { planFollowUp, startFollowUp } = await import('#runs/act/follow-up.ts');
   const project = new Project(await runContext(options));
-  const added = await addFollowUp(project, { task, text: await textOf(text), id: options.id });
+  const plan = await planFollowUp(project, { task, text: await textOf(text), id: options.id });
+  printEffects(plan.effects, options);
+  const added = await startFollowUp(project, plan);
   for (const warning of added.warnings) warn(warning);
   printResult(options, added, added.taskId);
   if (!added.isNewRun || options.json) return;
@@ -84,13 +90,10 @@ async function revert(task: string, options: RunChoice & { readonly wait: boolea
   const { awaitRevert, startRevert } = await import('#runs/act/revert.ts');
   const project = new Project(await runContext(options));
   const plan = await planRevert(project, task, options.run);
+  printEffects(plan.effects, options);
   const started = await startRevert(project, plan);
-  const { dependents, reverts, taskId, warnings } = started;
+  const { taskId, warnings } = started;
   for (const warning of warnings) warn(warning);
-  if (dependents.length > 0) {
-    const listed = dependents.map(({ id, state }) => `${id} (${state})`).join(', ');
-    warn(`these tasks depend on ${reverts} and are not reverted: ${listed}`);
-  }
   if (!options.wait) return printResult(options, started, taskId);
   if (!options.json) process.stderr.write(`waiting for ${taskId} to be merged\n`);
   const ended = await awaitRevert(project, started);

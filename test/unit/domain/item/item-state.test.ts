@@ -22,16 +22,15 @@ const ROWS: readonly Row[] = [
     is: 'pending',
     actions: [],
   },
-  { why: 'a tester has seen it', fields: { state: 'done', evidence: 'ran', commits }, is: 'done', actions: ['revert'] },
+  {
+    why: 'a tester has seen it',
+    fields: { state: 'done', evidence: 'ran', commits },
+    is: 'done',
+    actions: ['follow-up', 'revert'],
+  },
   {
     why: 'another try has landed',
     fields: { state: 'done', delivery: 'landed', commits, takenOutBy },
-    is: 'done',
-    actions: ['revert'],
-  },
-  {
-    why: 'it has a pull request',
-    fields: { state: 'done', commits, pullRequest: 'https://github.com/acme/app/pull/2' },
     is: 'done',
     actions: ['follow-up', 'revert'],
   },
@@ -57,6 +56,12 @@ const ROWS: readonly Row[] = [
     fields: { state: 'unmet', delivery: 'skipped', evidence: 'fails', commits, takenOutBy },
     is: 'taken-out',
     actions: ['try-again'],
+  },
+  {
+    why: 'it has done damage',
+    fields: { state: 'unmet', delivery: 'skipped', damage: ['It crashes.'], commits, takenOutBy },
+    is: 'taken-out',
+    actions: ['try-again', 'accept'],
   },
   {
     why: 'its task was dropped',

@@ -3,13 +3,13 @@
 import { expect, test } from 'vitest';
 import { changeTask } from '#runs/act/change-task.ts';
 import { decideTask } from '#runs/act/decide.ts';
-import { addFollowUp } from '#runs/act/follow-up.ts';
 import { openReviewQueue } from '#runs/act/review.ts';
 import { submitTasks } from '#runs/act/submit.ts';
 import { tellTask } from '#runs/act/tell.ts';
 import type { Project } from '#runs/project/project.ts';
 import { RunHandle } from '#surfaces/api/run-handle.ts';
 import { openHosting } from '#surfaces/api/run-hosting.ts';
+import { addFollowUp } from '../../../support/runs/follow-up.ts';
 import { ASKS, FAILS, HostedProject, statesOf, task } from '../../../support/runs/hosted-project.ts';
 
 const CHANGES = {

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import type { RunJson } from '#domain/run/run.ts';
 import { PROMPT_WORK, WORKTREE_WORK } from '#domain/task/task.ts';
-import { addFollowUp } from '#runs/act/follow-up.ts';
 import { landEndedRun } from '#runs/act/land-ended.ts';
 import { landOnce } from '#runs/land/land-once.ts';
 import { landingOf } from '#runs/land/landing-outcome.ts';
 import { keepsTarget } from '#runs/prepare/continuation.ts';
+import { addFollowUp } from '../../../support/runs/follow-up.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { type MergedRun, mergedRun, onFeature, type Plan, RESULT } from './merged-run.ts';
 

@@ -1,10 +1,10 @@
 /** Reverts, follow-ups and landings of one run in several orders. The target must never gain work that is reverted. */
 import { expect, test } from 'vitest';
-import { addFollowUp } from '#runs/act/follow-up.ts';
 import { landEndedRun } from '#runs/act/land-ended.ts';
 import { startRevert } from '#runs/act/revert.ts';
 import { planRevert } from '#runs/act/revert-plan.ts';
 import { revertedText } from '#views/run-result.ts';
+import { addFollowUp } from '../../../support/runs/follow-up.ts';
 import { write } from '../../../support/worktree/repository.ts';
 import { endedRun } from './merged-run.ts';
 
