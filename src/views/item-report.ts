@@ -34,7 +34,7 @@ const STATES: readonly ItemJson['state'][] = ['open', 'unmet', 'reverted', 'pend
 /** The most done items whose titles a shortened list keeps. */
 const MAX_DONE_TITLES = 40;
 
-/** The items by outcome, such as `11 of 16 done, 2 needed no work, 3 need you`. */
+/** The items by outcome, such as `11 of 16 done, 2 needed no work, 3 open`. */
 export function countItems(goal: GoalJson | undefined): string {
   const items = goal?.items ?? [];
   const count = (...states: readonly ItemState['is'][]) => items.filter((item) => hasState(item, ...states)).length;
@@ -46,7 +46,7 @@ export function countItems(goal: GoalJson | undefined): string {
     [count('reverted'), 'reverted'],
     [count('pending'), 'unfinished'],
     [count('open') - asking, 'no longer wanted'],
-    [asking, asking === 1 ? 'needs you' : 'need you'],
+    [asking, 'open'],
   ] as const;
   const counts = others.flatMap(([number, words]) => (number === 0 ? [] : `${number} ${words}`));
   return [`${count('done')} of ${items.length} done`, ...counts].join(', ');

@@ -69,7 +69,7 @@ test('a claim closes its issue only in a run without a tester, and the report ca
   const [waiting, untested] = [{}, { tester: undefined }].map((goal) => new BacklogLog(goal).deliver());
   expect([waiting, untested, checked()].map(closedBy)).toEqual([[], ['Closes #1', 'Closes #2'], ['Closes #1']]);
   expect(goalHeadline(untested.goal)).toBe(
-    '2 of 4 done, 1 needed no work, 1 needs you; claimed by the agents, and not confirmed by a tester',
+    '2 of 4 done, 1 needed no work, 1 open; claimed by the agents, and not confirmed by a tester',
   );
   const closing = (result) => closingLines({ ...untested.run('r'), result }, untested.tasks);
   expect([closing(null), closing({ into: 'main' })]).toEqual([
