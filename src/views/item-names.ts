@@ -12,6 +12,8 @@ import type { ItemJson } from '#domain/item/item.ts';
 export type NamedItems = readonly (Pick<ItemJson, 'id' | 'source'> & Partial<Pick<ItemJson, 'tasks'>>)[];
 
 const NUMBERED_ID = /^item-(\d+)$/;
+/** A fenced block, a span in backticks, or a word with the signs around it that would make it code. */
+const CODE_OR_WORD = /```.*?```|`[^`\n]*`|[/.#=]?\w(?:[\w./-]*[\w/])?/gs;
 
 /**
  * The name of the item `id`, as plain text: `#12` for an issue or a numbered ticket, and otherwise the id, such as `APP-7`. Items
@@ -29,10 +31,14 @@ export function withItemNames(text: string, items: NamedItems = []): string {
 
 /**
  * `text` with what `replace` returns for each word that may be an id. Such a word ends in a number, since `export` or `1` may mean
- * something else in a sentence. It does not follow a slash, as it would in a path, a branch or a command.
+ * something else in a sentence. Code stays exact: a fenced block, several words in backticks, a path, a selector or an option.
  */
 export function replaceIds(text: string, replace: (id: string) => string | undefined): string {
-  return text.replace(/\/?\w(?:[\w.-]*\w)?/g, (word) => (/^[a-z].*\d$/i.test(word) && replace(word)) || word);
+  return text.replace(CODE_OR_WORD, (match) => {
+    const [, quote = '', word = ''] = /^(`?)([a-z][\w.-]*\d)\1$/i.exec(match) ?? [];
+    const replaced = word && replace(word);
+    return replaced ? quote + replaced + quote : match;
+  });
 }
 
 /** The fields that have words for people, in a task, a plan or a row of a report. Ids, paths and commands are in others. */

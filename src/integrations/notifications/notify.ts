@@ -123,8 +123,10 @@ export class Notifier {
     if (events.length === 0) return;
     try {
       const retry = { deadline: this.#deadline, signal: this.#stopRetries.signal };
-      const filter = await this.#openFilter();
-      await this.#send(messageFor(this.#run, withItemNamesIn(filter(events), this.#items), Date.now()), retry);
+      const filtered = (await this.#openFilter())(events);
+      const message = messageFor(this.#run, withItemNamesIn(filtered, this.#items), Date.now());
+      // Programs read the events, and know items by their ids.
+      await this.#send({ ...message, events: filtered }, retry);
       this.#hasFailed = false;
     } catch (error) {
       if (!this.#hasFailed) this.#warn(`failed to send a notification: ${messageOf(error)}`);

@@ -30,6 +30,9 @@ test('a number that several items have finds them all', () => {
 test.each([
   { why: 'ids become names', text: 'item-11 needs `item-101`, (lib-12).', named: '#11 needs `#101`, (acme/lib#12).' },
   { why: 'paths and commands stay', text: 'cat docs/item-11 item-11.txt; raft-manager task diff r/item-11' },
+  { why: 'code stays', text: 'Run `npm test -- item-11`:\n```\nnot ok item-11\n```' },
+  { why: 'selectors, options and directories stay', text: '.item-11, #item-11, --only=item-11 and item-11/a.ts' },
+  { why: 'an id between code becomes a name', text: '`a` breaks item-11 in `b`', named: '`a` breaks #11 in `b`' },
   { why: 'the ids of tasks stay', text: 'item-11-follow-up, revert-item-11 and item-5' },
   { why: 'what is no item stays', text: 'the product item-500' },
 ])('in a text, $why', ({ text, named = text }) => {

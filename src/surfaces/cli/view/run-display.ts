@@ -72,7 +72,7 @@ export function openRunDisplay({ fetchStatus, items, quiet, ...origin }: Display
       case 'started':
         return;
       case 'notice':
-        return show(withItemNamesIn(progress.take(event.notice), items));
+        return show(progress.take(event.notice).map((one) => (isVerbatim(one) ? one : withItemNamesIn(one, items))));
       case 'tasks':
         progress.setTasks(event.tasks);
         progress.setHolds(event.holds ?? []);
@@ -110,4 +110,9 @@ function openScreen(progress: RunProgress, items: NamedItems | undefined): LiveS
     clock: systemClock,
     render: (size) => runFrame(withItemNamesIn(progress.view(Date.now()), items), size, paint),
   });
+}
+
+/** Whether an event is the output of a check or a hook, in which a word such as `item-1` means no item. */
+function isVerbatim(event: ProgressEvent): boolean {
+  return event.type === 'output' && event.source !== 'run';
 }

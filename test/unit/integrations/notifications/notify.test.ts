@@ -19,6 +19,7 @@ function notifier(send?: Send) {
   const deliver = async (message: Message): Promise<void> => void sent.push(message);
   const options = {
     run: 'r1',
+    items: [{ id: 'item-12' }],
     openFilter,
     startedAt: 5_000,
     send: send ?? deliver,
@@ -26,6 +27,12 @@ function notifier(send?: Send) {
   };
   return { told: new Notifier(options), sent, warnings };
 }
+
+test('the text has the name of an item, and the events for programs have its id', async () => {
+  const { sent, told } = notifier();
+  await told.end({ state: 'finished', summary: 'item-12 is done' });
+  expect(sent).toMatchObject([{ text: expect.stringContaining('#12 is'), events: [{ summary: 'item-12 is done' }] }]);
+});
 
 test('each change is told once, and all that come together as one message', async () => {
   const { sent, told } = notifier();
