@@ -30,7 +30,9 @@ export function withTicketIds<Answer extends { readonly criteria: readonly Plann
 ): Answer {
   if (file === undefined || answer.criteria === undefined) return answer;
   const ids = chooseIds(answer.criteria, file);
-  const reworded = mapProse(answer, (text) => replaceIds(text, (id) => ids.get(id)));
+  // A word that the file has too, such as the CSS class `item-1`, may be part of what a ticket asks for.
+  const words = new Set(file.divisions.flat().flatMap(({ text }) => listWords(text)));
+  const reworded = mapProse(answer, (text) => replaceIds(text, (id) => (words.has(id) ? undefined : ids.get(id))));
   const criteria = reworded.criteria?.map((criterion) => {
     const { id, item } = criterion;
     const of = ids.get(item?.outcome?.of ?? '');

@@ -58,3 +58,13 @@ test('whatever names a ticket gets its new id, also if that was the id of anothe
   expect(plan.criteria[1]).toMatchObject({ id: 'item-3', item: { outcome: { of: 'item-2', reason: 'As item-2.' } } });
   expect(plan.tasks[0].prompt).toBe('Do item-2, not item-3.');
 });
+
+test('a word of the file stays, also if the planner has taken it for an id', () => {
+  const tasks = [{ id: 'all', prompt: 'Give dates the class item-1, and ask for times over ipv6.' }];
+  const plan = readPlan('7. Dates have the class `item-1`\n8. Times over ipv6', {
+    answered: ['item-1', 'ipv6'],
+    tasks,
+  });
+  expect(plan.criteria.map(({ id }) => id)).toEqual(['item-7', 'item-8']);
+  expect(plan.tasks[0].prompt).toBe(tasks[0].prompt);
+});
