@@ -8,7 +8,7 @@ import type { ItemPull } from '#domain/item/pulls.ts';
 import type { Markup } from '../markup.ts';
 import { proofText } from '../proof-text.ts';
 import type { Report } from '../report-facts.ts';
-import { type ClosingMessage, formatRemark, listFactSections, toLists } from './message.ts';
+import { type ClosingMessage, formatRemark, listFactSections, placeFact, toLists } from './message.ts';
 import { type ItemMarkup, toItemMarkup } from './names.ts';
 import { chooseRows, listRemarks } from './remarks.ts';
 import { listIssueRows } from './table.ts';
@@ -34,10 +34,11 @@ export function writeItemMessage(report: Report, pull: DescribedPull, given: Mar
   const { minor, rows } = chooseRows(own, tasks);
   const unnamed = listRemarks(facts).filter((one) => one.items.length === 0 && !one.isMinor && one.topic !== 'older');
   const done = items.flatMap(({ item }) => (hasState(item, 'done') ? item : []));
-  const tests = listChecks(done, {
-    markup,
-    tasks: tasks.filter((task) => listMergedCommits(task).some((id) => pull.messages.has(id))),
-  });
+  const authors = tasks.filter((task) => listMergedCommits(task).some((id) => pull.messages.has(id)));
+  const tests = listChecks(done, { markup, tasks: authors }).map((text) => ['tests', text] as const);
+  const ofAuthors = facts.flatMap((fact) =>
+    'task' in fact && authors.some((task) => task === fact.task) ? placeFact(fact, markup) : [],
+  );
   const others = `The night also has ${counted(unnamed.length, 'finding')} about no single issue; see ${markup.command('raft-manager runs show')}.`;
   const subjects = new Map([...pull.messages].map(([id, message]) => [id, message.split('\n', 1).join('')]));
   return {
@@ -48,11 +49,7 @@ export function writeItemMessage(report: Report, pull: DescribedPull, given: Mar
       ),
     ],
     lists: toLists([
-      ...listFactSections(
-        rows,
-        tests.map((text) => ['tests', text]),
-        { items: all, markup },
-      ),
+      ...listFactSections(rows, [...tests, ...ofAuthors], { items: all, markup }),
       ['', unnamed.length === 0 ? [] : [others]],
     ]),
     notes: minor.map((row) => formatRemark(row, { items: all, markup })),

@@ -132,7 +132,7 @@ function listUnmetItems({ items }: Report, markup: ItemMarkup): readonly PlacedT
 }
 
 /** The row of a fact. Empty if the message has the fact in another way. */
-function placeFact(fact: Fact, markup: ItemMarkup): readonly PlacedText[] {
+export function placeFact(fact: Fact, markup: ItemMarkup): readonly PlacedText[] {
   switch (fact.kind) {
     case 'changed-issue':
       return [['issues', markup.text(fact.text)]];

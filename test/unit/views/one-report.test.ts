@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { changedFilesNotice } from '#domain/queue/queue-record.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
+import { writeItemMessage } from '#views/closing/item-message.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { nextInstructionNote } from '#views/instruction-note.ts';
 import { formatRow, reportSections } from '#views/report.ts';
+import { deriveReport } from '#views/report-facts.ts';
 import { BacklogLog } from '../../support/domain/backlog-log.ts';
 
 const EVIDENCE = { approvals: [], holds: [], reviews: [] };
@@ -29,6 +31,12 @@ function formsOf({ concerns = [], goal = {}, item = {}, notices = [], task = {} 
   return {
     headline: goalHeadline(run.goal),
     sections,
+    /** The message of a pull request for `i1` that has these commits. */
+    ofPull(commits = tasks.flatMap(({ commit }) => commit ?? [])) {
+      const pull = { commits: [], items: ['i1'], messages: new Map(commits.map((commit) => [commit, 'Subject'])) };
+      const markup = { code: String, command: String, issue: () => undefined, strong: String, text: String };
+      return JSON.stringify(writeItemMessage(deriveReport(run.goal, tasks), pull, markup).lists);
+    },
     urgent: sections.flatMap((list) => list.items.filter(({ isUrgent }) => isUrgent).map(formatRow)),
     short: [...firstLines, ...rows, ...table.map(({ evidence }) => evidence)].join('\n'),
   };
@@ -57,6 +65,15 @@ test.each([
   expect(urgent.filter((row) => !plain.urgent.includes(row))).not.toEqual([]);
   expect(plain.short).not.toContain(says);
   expect(short).toContain(says);
+});
+
+test.each([
+  { why: 'changed instructions', task: { notes: [nextInstructionNote([], ['AGENTS.md'])] }, says: 'AGENTS' },
+  { why: 'a partial review', task: reviewed({ coverage: 'partial' }), says: 'may not have read all' },
+])('the pull request of an item has $why, if it has work of that task', ({ says, task }) => {
+  const { ofPull } = formsOf({ task });
+  expect(ofPull()).toContain(says);
+  expect(ofPull([])).not.toContain(says);
 });
 
 test('both forms say that an unmet item shares a commit with a done one', () => {
