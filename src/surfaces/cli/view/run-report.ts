@@ -12,11 +12,13 @@ import { addUsage, costText, NO_USAGE, tokensOf, type Usage } from '#domain/task
 import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/report.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
+import { withOwnPendingReverts } from '#runs/read/pending-reverts.ts';
 import type { ClosingMessage } from '#views/closing/message.ts';
 import { commandText } from '#views/evidence-text.ts';
 import { closingLines } from '#views/fixed-issues.ts';
 import { goalTitle, isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
+import { describePendingReverts } from '#views/pending-reverts.ts';
 import { currentNotices } from '#views/queue-text.ts';
 import { type LongReport, type ReportList, writeLongReport } from '#views/report.ts';
 import { deriveReport } from '#views/report-facts.ts';
@@ -75,7 +77,8 @@ const MAX_ROWS = 39;
 export function reportLines(report: StoppedRun, options: ReportOptions): readonly string[] {
   const { exhausted = null, landing, tasks, toFollow } = report;
   const { command, rows } = options;
-  const run = { ...report.run, budget: { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted } };
+  const budget = { ...report.run.budget, exhausted: report.run.budget.exhausted ?? exhausted };
+  const run = withOwnPendingReverts({ ...report.run, budget }, tasks);
   const derived = deriveReport(run.goal, tasks, { run });
   const long = writeLongReport(derived);
   const message = rows === undefined ? undefined : closingMessageOf(run, tasks, options);
@@ -147,7 +150,9 @@ function outcomeLines(report: LongReport & StoppedRun, detail: Detail, options: 
     paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
     `${summaryOf(report)}${uncountedText(rows)}${cluster}`,
     ...delayLines(run, options),
-    ...(report.landing === undefined ? [] : [earlyLandingText(run) ?? []].flat().map(plain)),
+    ...(report.landing === undefined
+      ? []
+      : [earlyLandingText(run) ?? [], describePendingReverts(run)].flat().map(plain)),
     ...deliveryLines(report, detail),
     ...closingLines(run, tasks),
   ];

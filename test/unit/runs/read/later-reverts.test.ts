@@ -98,6 +98,18 @@ test('no report of a run with a reverted task says that its goal is met, or has 
   }
 });
 
+test.each([undefined, { lines: [] }])('the whole report says that a revert has not landed, with %j', (landing) => {
+  const revertedTasks = [{ id: 'pack', by: 'r0/revert-pack' }];
+  const run = { ...FIRST, proposal: { commit: 'earlier' }, result: null, revertedTasks };
+  const tasks = [
+    { ...PACK, isLanded: true },
+    { ...revertOf(PACK, 'r0'), finishedIndex: 9 },
+  ];
+  expect(reportLines({ run, tasks, durationMs: 1, landing }, VIEW).join('\n')).toContain(
+    'the revert of pack has not been delivered',
+  );
+});
+
 test('a result that still has a reverted task is not offered for landing', async () => {
   const { run, tasks } = await readAfter([REVERT], null);
   const lines = [
