@@ -42,7 +42,10 @@ export async function executeRun(
   caller: RunContext,
 ): Promise<RunReport> {
   const context = { ...caller, warn: (text: string) => host.onEvent({ type: 'warning', text }) };
-  const unlock = await takeRunLock(context, run.key);
+  const unlock = await takeRunLock(context, run.key).catch(async (error: unknown) => {
+    await host.trial?.stop();
+    throw error;
+  });
   const folder = runFolderOf(context.project, run.key);
   const stop = watchStopRequest(folder, host.signal);
   const allowSleep = stayAwake(run.settings, context);

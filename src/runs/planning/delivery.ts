@@ -9,13 +9,9 @@ export async function defaultTarget(cwd: string): Promise<string | undefined> {
   return currentBranch({ repository: await findRepository(cwd) });
 }
 
-/** Warnings about what would keep the run from delivering verified commits. */
-export function deliveryWarnings({ goal, hardBudget, settings: { roster }, tasks }: PlannedRun): readonly string[] {
-  const isUnverified = tasks.some(({ worktree }) => worktree !== undefined && worktree.verify === undefined);
-  return [
-    ...(isUnverified ? ['without "verify", work is merged although no test has run; add the key to the plan'] : []),
-    ...softBudgetWarnings(goal, { hardBudget, limit: roster.maxCostMicros ?? roster.maxTokens }),
-  ];
+/** The `softBudgetWarnings` of a run, whose options may have another budget than its plan. */
+export function deliveryWarnings({ goal, hardBudget, settings: { roster } }: PlannedRun): readonly string[] {
+  return softBudgetWarnings(goal, { hardBudget, limit: roster.maxCostMicros ?? roster.maxTokens });
 }
 
 /** A warning if the tasks could spend a soft budget, and so leave the goal unchecked. `limit` is in dollars or tokens. */

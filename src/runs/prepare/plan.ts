@@ -234,10 +234,14 @@ function taskDirectory({ defaults: { directory } }: TaskFile, cwd: string): stri
   return directory === undefined ? cwd : join(workingTreesAround(cwd)[0]?.top ?? cwd, directory);
 }
 
-function warningsOf({ runGoal, tasks, topLevel, warnings }: TaskFile, { tester }: PlanOptions): readonly string[] {
+function warningsOf(file: TaskFile, { tester }: PlanOptions): readonly string[] {
+  const { origin, runGoal, tasks, topLevel, warnings } = file;
+  // The author of any other task file has chosen its checks.
+  const isUnverified = origin.planId !== undefined && tasks.some(({ worktree }) => worktree && !worktree.verify);
   const isTesterIdle = (tester ?? topLevel.tester) && runGoal?.tester === undefined;
   return warnings.concat(
     secretWarning(tasks) ?? [],
+    isUnverified ? 'without "verify", work is merged although no test has run; add the key to the plan' : [],
     isTesterIdle ? 'no tester runs, because the plan has no `criteria`' : [],
   );
 }

@@ -1,6 +1,8 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { UNATTENDED } from '#runs/host/detach.ts';
+import { executeRun } from '#runs/host/lifecycle.ts';
 import { startPlanTrial, tryPlan } from '#runs/host/plan-trial.ts';
 import { followTrial } from '#runs/planning/base-trial.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
@@ -182,6 +184,25 @@ test.each([
   const { plan, runOf } = await planned(WITH_CI);
   const { untried } = await runOf(edit(plan.text), options);
   expect(untried?.choices.map(({ what }) => what)).toEqual(changeable);
+});
+
+test('the run of a plan without a verify says so, whoever starts it', async () => {
+  const { bench, plan, runOf } = await planned({ 'package.json': '{}' });
+  await runOf(plan.text, { verify: 'true' });
+  expect(bench.warnings.join()).not.toContain('no test has run');
+  await runOf(plan.text);
+  expect(bench.warnings.join()).toContain('no test has run');
+});
+
+test('a host that cannot take the lock of its run stops the trial', async () => {
+  const { bench, context, plan, runOf } = await planned({}, { setup: 'exec sleep 600' });
+  const { run, trial } = await tryPlan(await runOf(plan.text), { location: 'here', maxWaitMs: 0 }, context);
+  onTestFinished(trial.stop);
+  const stop = vi.fn(trial.stop);
+  write(bench.out, { file: '' });
+  const broken = { ...context, project: { ...context.project, state: join(bench.out, 'file/state') } };
+  await expect(executeRun(run, UNATTENDED, { trial: { ...trial, stop } }, broken)).rejects.toThrow();
+  expect(stop).toHaveBeenCalled();
 });
 
 test('a caller that cannot wait for a slow setup gets a run on trial, and one that gives up leaves nothing', async () => {
