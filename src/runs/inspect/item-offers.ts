@@ -3,7 +3,6 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import { isActionOn } from '#domain/item/action-tasks.ts';
-import type { ItemJson } from '#domain/item/item.ts';
 import { listItemActions } from '#domain/item/item-state.ts';
 import { awaitsLanding, findPendingRevert, hasEnded, type PendingRevert, type RunJson } from '#domain/run/run.ts';
 import { isRevert } from '#domain/task/reverts.ts';
@@ -35,40 +34,32 @@ export async function readItemOffers(backlog: RunJson, runs: readonly ListedRun[
   for (const one of related.toReversed()) {
     // A run may be deleted meanwhile.
     for (const task of (await one.tasks().catch(ifSwarmError)) ?? [])
-      if (task.source !== null) tasks.push({ run: one.record, task });
+      if (task.source !== null && task.revertedBy === undefined) tasks.push({ run: one.record, task });
   }
   const records = related.map(({ record }) => record);
-  return items.map((item) => {
-    const { id, run = backlog.id } = item;
-    const owner = records.find((one) => one.id === run);
+  // The ids of the runs whose result a later one has delivered with its own.
+  const carried = new Set(records.filter(isDelivered).flatMap((one) => readOrigins(one).worktrees?.continues ?? []));
+  return items.map((item): ItemOffer => {
+    const { id, run: ownerId = backlog.id } = item;
+    const owner = records.find((one) => one.id === ownerId);
     // A later night has taken the issue over, and offers its own actions.
     if (owner === undefined) return { id, actions: [] };
-    const latest = tasks.findLast(({ task }) => isActionOn(task, { id, name: qualifiedId(run, id) }));
+    // A pending revert cannot be repeated. It may never arrive, as when its pull request is closed, so the other actions remain.
     const pending = findPendingRevert(owner, item);
+    const actions = listItemActions(item).filter((action) => action !== 'revert' || pending === undefined);
+    const name = qualifiedId(ownerId, id);
+    const latest = tasks.findLast((one) => isActionOn(one.task, { id, name }));
+    if (latest === undefined) return { id, actions };
+    const { run, task } = latest;
     // Once the backlog itself has completed the task, the outcome of the item tells the rest.
-    const isShown = pending !== undefined || latest?.run.id !== backlog.id || latest.task.state !== 'completed';
-    return latest && isShown
-      ? offerAfter(latest, item, { pending, runs: records })
-      : { id, actions: listItemActions(item) };
+    if (run.id === backlog.id && task.state === 'completed' && pending === undefined) return { id, actions };
+    const progress = findTaskProgress(latest) ?? findDelivery(latest, pending, carried);
+    return {
+      id,
+      actions: hasEnded(run.state) || task.state === 'cancelled' ? actions : [],
+      latest: { kind: isRevert(task) ? 'revert' : 'follow-up', runId: run.id, taskId: task.id, ...progress },
+    };
   });
-}
-
-/** The undelivered revert of an item, and the runs that may have delivered the work on it. */
-interface DeliveryFacts {
-  readonly pending: PendingRevert | undefined;
-  readonly runs: readonly RunJson[];
-}
-
-/** The offer for an item on which `latest` acts. Nothing more can be done with it until that is over. */
-function offerAfter(latest: RunTask, item: ItemJson, facts: DeliveryFacts): ItemOffer {
-  const { run, task } = latest;
-  const progress = findTaskProgress(latest) ?? findDelivery(latest, facts);
-  const isOver = (hasEnded(run.state) || task.state === 'cancelled') && facts.pending === undefined;
-  return {
-    id: item.id,
-    actions: isOver ? listItemActions(item) : [],
-    latest: { kind: isRevert(task) ? 'revert' : 'follow-up', runId: run.id, taskId: task.id, ...progress },
-  };
 }
 
 /** The runs that may act on the items of `backlog`: itself, and the later follow-ups and reverts of the same night. */
@@ -96,9 +87,13 @@ function findTaskProgress({ run: { reason, state }, task }: RunTask): Progress |
 
 const STOPS = { interrupted: 'was interrupted', 'needs-review': 'needs review' };
 
-/** Whether the work of a task has arrived. Its run has ended, but one of `runs` may have delivered that result. */
-function findDelivery({ run, task }: RunTask, { pending, runs }: DeliveryFacts): Progress {
-  const isCarried = runs.some((one) => isDelivered(one) && readOrigins(one).worktrees?.continues?.includes(run.id));
+/** Whether the work of a task has arrived. Its run has ended. */
+function findDelivery(
+  { run, task }: RunTask,
+  pending: PendingRevert | undefined,
+  carried: ReadonlySet<string>,
+): Progress {
+  const isCarried = carried.has(run.id);
   if (run.result?.error != null && !isCarried) return { state: 'failed', reason: run.result.error };
   if (pending !== undefined) return { state: 'undelivered', reason: `It ${describeArrival(pending)}` };
   if (isRevert(task) && !task.merged) return { state: 'failed', reason: 'It has changed nothing.' };

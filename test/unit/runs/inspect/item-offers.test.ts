@@ -50,14 +50,20 @@ test.each([
   expect(await offerAfter(run, task)).toMatchObject({ id: 'item-1', actions, latest });
 });
 
-test('a revert that waits for the merge of its pull request is not offered again', async () => {
+test('a revert that waits for the merge of its pull request is not offered again, but a follow-up is', async () => {
   const pendingReverts = [{ id: 'item-1', partOf: 'a', by: 'later/revert-item-1', command: '', pullRequest: 'URL' }];
   expect(
     await offerAfter({ result: { ...LANDED, into: null, pullRequest: 'URL' } }, {}, { pendingReverts }),
   ).toMatchObject({
-    actions: [],
+    actions: ['follow-up'],
     latest: { state: 'undelivered', reason: 'It takes effect when URL is merged' },
   });
+});
+
+test('an item is not offered a revert while that of its whole task is pending', async () => {
+  const pendingReverts = [{ id: 'a', by: 'later/revert-a', command: '' }];
+  const offer = await offerAfter({}, { source: 'revert:night/a@3' }, { pendingReverts });
+  expect(offer).toEqual({ id: 'item-1', actions: ['follow-up'] });
 });
 
 test.each([
@@ -66,8 +72,17 @@ test.each([
   { why: 'a revert that includes it', source: 'revert:night/a@3#item-2#item-1', kind: 'revert' },
   { why: 'not the revert of another item', source: 'revert:night/a@3#item-11' },
   { why: 'not an answer in another backlog', source: 'item:item-1', run: { settings: '{}' } },
-])('the latest action on an item is $why', async ({ kind, run = {}, source }) => {
-  expect((await offerAfter(run, { source }))?.latest?.kind).toBe(kind);
+  { why: 'not a follow-up that was reverted', source: 'follow-up:night/item-1', task: { revertedBy: 'last/revert' } },
+])('the latest action on an item is $why', async ({ kind, run = {}, source, task }) => {
+  expect((await offerAfter(run, { source, ...task }))?.latest?.kind).toBe(kind);
+});
+
+test('an action is done once a later run has delivered its result', async () => {
+  const settings = JSON.stringify({ itemsOf: NIGHT.key, worktrees: { continues: ['later'] } });
+  const carrier = { record: { ...LATER, id: 'last', key: 'l', result: LANDED, settings }, tasks: async () => [] };
+  const later = { record: LATER, tasks: async () => [REVERT] };
+  const [offer] = await readItemOffers(NIGHT, [carrier, later, { record: NIGHT, tasks: async () => [] }]);
+  expect(offer?.latest?.state).toBe('done');
 });
 
 test('an issue that a later night has done offers nothing on the earlier one', async () => {
