@@ -46,11 +46,11 @@ async function serve(cards: readonly Card[], foot: Foot) {
 
 const focused = (page: Page) => page.evaluate('document.activeElement?.id ?? ""');
 
-test('the page is smaller than 180 KB, and the highlighter that a diff loads than 200 KB with all languages', () => {
+test('the page is smaller than 172 KB, and the highlighter that a diff loads than 200 KB with all languages', () => {
   const sizes = { page: 0, highlighter: 0 };
   for (const [path, { content }] of loadPage())
     sizes[path.startsWith('/highlight') ? 'highlighter' : 'page'] += content.length;
-  expect(sizes.page).toBeLessThan(180_000);
+  expect(sizes.page).toBeLessThan(172_000);
   expect(sizes.highlighter).toBeLessThan(200_000);
 });
 
