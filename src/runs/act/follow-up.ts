@@ -117,14 +117,15 @@ async function findWork(project: Project, request: FollowUpRequest): Promise<Fol
   if (request.id?.includes('/'))
     throw new SwarmError('BAD_INPUT', `invalid id ${request.id}: expected an id without a run`);
   const item = await findItem(project, request.task);
-  // A task may have the id of its only item, which then counts while it takes a follow-up. A mere number means the task.
+  // If a task and an item have the same id, it means the item only while that waits for an answer or another try. A number that
+  // is the id of a task always means the task.
   const task =
     item && takesFollowUp(item.item) && !/^\d+$/.test(bareId(request.task))
       ? undefined
       : await project.task(request.task).catch(item && ifCode('UNKNOWN_TASK'));
   if (task !== undefined) return followTask(project, task, request);
   invariant(item !== undefined, 'a name that is neither a task nor an item is rejected');
-  // What a user says about an item of an earlier night is an outdated answer if a later night has done the issue.
+  // If a later night has done the issue, the text is probably a late answer to its old question. `planItemFollowUp` refuses that.
   const isOfBacklog = findBacklogKey(item.run.record) === item.first.record.key;
   const author =
     isOfBacklog && listItemActions(item.item).includes('follow-up') ? item.item.commits?.at(-1)?.task : undefined;

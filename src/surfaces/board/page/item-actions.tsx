@@ -15,21 +15,19 @@ export function offerOf({ item }: ReportRow): ItemOffer | undefined {
 export function ItemActions({ row }: { row: ReportRow }): JSX.Element | null {
   const offer = offerOf(row);
   if (offer === undefined) return null;
-  const { actions, id } = offer;
+  const { label, text: title, evidence: details } = row;
+  // A task can have the id of an item, and the server would then act on all of that task. No task is called `#12`.
+  const subject = { id: label?.startsWith('#') ? label : offer.id, label, title, details };
   return (
     <>
-      {actions.map((action) => (
+      {offer.actions.map((action) => (
         <button
           key={action}
           type="button"
           class={action === 'answer' || action === 'try-again' ? 'primary' : undefined}
-          aria-label={visible(`${ACTION_TEXTS[action].name} ${row.label}`)}
+          aria-label={visible(`${ACTION_TEXTS[action].name} ${label}`)}
           onClick={() => {
-            dialog.value = {
-              kind: 'history',
-              action,
-              subject: { id, label: row.label, title: row.text, details: row.evidence },
-            };
+            dialog.value = { kind: 'history', action, subject };
           }}
         >
           {ACTION_TEXTS[action].name}
