@@ -21,6 +21,8 @@ export interface TaskDestination {
    */
   readonly placement: 'added' | 'resumed' | 'new';
   readonly isPaused?: true;
+  /** Whether that run has a tester. A new one has it only for an answer or another try. */
+  readonly hasTester: boolean;
   /** The branch on which the result lands when the run finishes; null if it stays on the result branch. */
   readonly into: string | null;
   /** The base branch of the pull requests that get the result instead; null if there are none. */
@@ -53,7 +55,9 @@ export function describeFollowUp(
   destination: TaskDestination,
   all: NamedItems = [],
 ): readonly string[] {
-  return [...describeSubject(subject, all), ...describeDestination(destination)];
+  const isAboutItems = subject.kind !== 'task' || subject.items.length > 0;
+  const check = isAboutItems ? [`${destination.hasTester ? 'A' : 'No'} tester checks the new work.`] : [];
+  return [...describeSubject(subject, all), ...check, ...describeDestination(destination)];
 }
 
 function describeSubject(subject: FollowUpSubject, all: NamedItems): readonly string[] {
@@ -73,8 +77,8 @@ function describeSubject(subject: FollowUpSubject, all: NamedItems): readonly st
   const { damage = [], item, kind, waiting } = subject;
   const name = nameItem(item, all);
   const work = {
-    answer: `An agent does ${name} with your answer, and a tester checks it.`,
-    'try-again': `An agent tries ${name} again with your hint and any earlier work, and a tester checks it.`,
+    answer: `An agent does ${name} with your answer.`,
+    'try-again': `An agent tries ${name} again with your hint and any earlier work.`,
     accept: `An agent brings back the work on ${name}, and does not repair this damage: ${damage.join('; ')}`,
   }[kind];
   return [work, ...(waiting.length > 0 ? [`It also does what waits for ${name}: ${names(waiting, all)}.`] : [])];
@@ -90,7 +94,7 @@ export interface RevertScope {
   readonly leaving: readonly string[];
   /** The ids of the done items that stay. */
   readonly staying: readonly string[];
-  /** The tasks that depend on the work, with full ids. */
+  /** The tasks that depend on the task, or the later follow-ups of the items, with full ids. */
   readonly dependents: readonly Pick<TaskJson, 'id' | 'state'>[];
 }
 
@@ -105,7 +109,10 @@ export function describeRevert(scope: RevertScope, destination: TaskDestination,
   return [
     `This reverts ${subject} (${counted(commits, 'commit')}), through the merge queue.`,
     staying.length > 0 && `It keeps ${namesText(staying.map((id) => nameItem(id, all)))}.`,
-    dependents.length > 0 && `These tasks depend on it and are not reverted: ${listed}.`,
+    dependents.length > 0 &&
+      (task === undefined
+        ? `The work of these follow-ups stays, unless you revert each first with "raft-manager task revert": ${listed}.`
+        : `These tasks depend on it and are not reverted: ${listed}.`),
     ...describeDestination(destination),
     isInOpenPull && `Its merge then no longer closes ${names(issues, all)}.`,
   ].filter((sentence) => sentence !== false);

@@ -1,5 +1,7 @@
 /** Where a follow-up or a revert would run and land, so that a surface can say so before it starts one. */
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { hasTester } from '#domain/goal/goal.ts';
+import { goalStanding } from '#domain/goal/standing.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import { requestName } from '#views/request-name.ts';
@@ -22,13 +24,15 @@ interface PlacedTask {
 /** Reads the destination from the settings of the run that will execute the task, and from the forge. */
 export async function findDestination(context: RunContext, task: PlacedTask): Promise<TaskDestination> {
   const { newRun, run } = task;
-  if (run === undefined) return { runId: null, placement: 'added', into: null, pullRequestBase: null, pulls: [] };
+  if (run === undefined)
+    return { runId: null, placement: 'added', hasTester: false, into: null, pullRequestBase: null, pulls: [] };
   const { worktrees } = newRun?.settings ?? settingsOf(context.project, run);
   const pulls = worktrees?.pullRequest ? await readRecordedPulls(context, worktrees, newRun ? undefined : run) : [];
   return {
     runId: run.id,
     placement: newRun ? 'new' : run.state === 'running' ? 'added' : 'resumed',
     ...(!newRun && run.state === 'running' && run.paused !== null && { isPaused: true }),
+    hasTester: newRun ? hasTester(newRun.goal) : goalStanding(run.goal).is !== 'off',
     into: (newRun ?? run).into ?? null,
     pullRequestBase: worktrees?.pullRequest?.base ?? null,
     pulls: worktrees === undefined ? [] : await listPullEffects(task, pulls, worktrees),

@@ -7,11 +7,16 @@ import { useBrowser } from './browser.ts';
 const open = useBrowser();
 
 test('an issue is reverted without the other of its task, and a question is answered once and for all', async () => {
-  const night = await openNight(ISSUES.filter(({ number }) => number <= 13));
+  // The task of #11 and #12 has the id of the latter, which the row must not mistake for the issue.
+  const issues = ISSUES.map((issue) => (issue.task === 'prices' ? { ...issue, task: 'item-12' } : issue));
+  const night = await openNight(issues.filter(({ number }) => number <= 13));
   const { forge, project, repository } = night;
   await night.start().ended;
   const { link } = await night.startBoard();
   const page = await open(link);
+
+  expect(await openAction(page, 'Follow up #11')).toContain('No tester checks the new work.');
+  await page.getByRole('button', { name: 'Close' }).click();
 
   const revert = await openAction(page, 'Revert #12');
   expect(revert).toMatch(/This reverts #12 \(1 commit\).*It keeps #11\..*starts a new run.*it lands on main\./s);
@@ -20,7 +25,9 @@ test('an issue is reverted without the other of its task, and a question is answ
   expect(repository.git('ls-tree', '--name-only', 'main:src')).toBe('item-11.mjs');
 
   const hold = project.write('hold-item-13-follow-up', '');
-  expect(await openAction(page, 'Answer #13')).toMatch(/What should wrapping cost\?.*it lands on main\./s);
+  expect(await openAction(page, 'Answer #13')).toMatch(
+    /What should wrapping cost\?.*A tester checks.*it lands on main\./s,
+  );
   await confirmAction(page, 'Charge 2.');
   await rowOf(page, '#13').getByText('In progress').waitFor();
   expect(await page.getByRole('button', { name: 'Answer #13' }).count()).toBe(0);

@@ -3,7 +3,14 @@ import { describeFollowUp, describeRevert, type TaskDestination } from '#views/t
 
 const ITEMS = [11, 12, 13].map((number) => ({ id: `item-${number}`, source: `acme/app#${number}` }));
 const PULL = 'https://github.com/acme/app/pull/1';
-const NEW: TaskDestination = { runId: 'night', placement: 'new', into: null, pullRequestBase: null, pulls: [] };
+const NEW: TaskDestination = {
+  runId: 'night',
+  placement: 'new',
+  hasTester: false,
+  into: null,
+  pullRequestBase: null,
+  pulls: [],
+};
 const SCOPE = { commits: 1, leaving: ['item-12'], staying: ['item-11'], dependents: [] };
 
 test.each<{ why: string; differs: Partial<TaskDestination>; says: string }>([
@@ -31,6 +38,24 @@ test('the revert of a task names the issues that go with it', () => {
     'This reverts task night/prices, and with it #11, #12 (2 commits), through the merge queue.',
     'It keeps #13.',
   ]);
+});
+
+test('the revert of an issue says that its follow-up stays, and how to revert that', () => {
+  const dependents = [{ id: 'later/prices-follow-up', state: 'completed' }] as const;
+  expect(describeRevert({ ...SCOPE, dependents }, NEW, ITEMS).join(' ')).toMatch(
+    /follow-ups stays, .*task revert": later\/prices-follow-up \(completed\)/,
+  );
+});
+
+test.each([
+  { why: 'an answer in a run with a tester', kind: 'answer', hasTester: true, says: 'A tester' },
+  { why: 'an answer in a plan without one', kind: 'answer', hasTester: false, says: 'No tester' },
+  { why: 'another try in a plan without one', kind: 'try-again', hasTester: false, says: 'No tester' },
+  { why: 'a done issue of an ended run', kind: 'item', hasTester: false, says: 'No tester' },
+] as const)('a follow-up says whether a tester checks it: $why', ({ hasTester, kind, says }) => {
+  const subject = { kind, item: 'item-12', waiting: [], damage: undefined, task: { id: 'prices' } };
+  const text = describeFollowUp(subject, { ...NEW, hasTester }, ITEMS).join(' ');
+  expect(text.match(/\w+ tester/g)).toEqual([says]);
 });
 
 test('the follow-up of a task says that it does not answer its open issue', () => {
