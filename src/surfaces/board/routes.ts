@@ -72,7 +72,9 @@ export function dispatch(exchange: Exchange, path: string, services: Services): 
   const key = [resource, ...(id === '' ? [] : ['ID']), part].join('/');
   const routes = { ...TASK_ROUTES, ...(name === undefined ? PROJECT_ROUTES : RUN_ROUTES) };
   const route = more.length === 0 ? routes[key] : undefined;
-  if (route === undefined || (id !== '' && !isId(id)) || (name !== undefined && !isId(name))) {
+  // `#12` is the name of an item.
+  const isValid = id === '' || isId(id) || /^#\d+$/.test(id);
+  if (route === undefined || !isValid || (name !== undefined && !isId(name))) {
     throw httpError(404, 'not found');
   }
   const method = exchange.request.method ?? '';
