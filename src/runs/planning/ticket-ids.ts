@@ -72,6 +72,22 @@ function chooseIds(
   );
 }
 
+/**
+ * The passage of each of the `items`, given those that their titles suggest. A title can have the words of another ticket, so
+ * the ids decide if each is the number or key of a passage, unless they may be mere positions.
+ */
+export function matchPassages(
+  items: readonly PlannedCriterion[],
+  byTitle: TicketDivision | undefined,
+): TicketDivision | undefined {
+  if (byTitle === undefined) return undefined;
+  const keys = items.map(({ id }) => id.replace(/^(?:item|ticket)-/, ''));
+  const keyed = new Map([...readKeys(byTitle)].map(([passage, key]) => [key, passage]));
+  const byKey = keys.flatMap((key) => keyed.get(key) ?? []);
+  const arePositions = keys.every((key, at) => key === String(at + 1));
+  return new Set(byKey).size === byTitle.length && !arePositions ? byKey : byTitle;
+}
+
 /** The number, key or word for the ticket in `passage`, which is one of `all`. */
 function chooseKey(
   { id, text: title }: PlannedCriterion,

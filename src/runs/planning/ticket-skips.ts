@@ -15,7 +15,7 @@ import type { ReadContext, RunContext } from '../record/context.ts';
 import type { GoalPlan, GoalRequest } from './goal-plan.ts';
 import type { Backlog } from './issues.ts';
 import { readSpecification } from './specification.ts';
-import type { TicketFile } from './ticket-ids.ts';
+import { matchPassages, type TicketFile } from './ticket-ids.ts';
 import { chooseDivision, digestOf, listDivisions, withoutPassages } from './tickets.ts';
 
 const MAX_QUOTED_CHARS = 60;
@@ -67,7 +67,7 @@ export async function readOpenTickets(request: Request): Promise<OpenTickets | u
     // A goal such as "Only part 2" selects from the file, so a single piece of work may stand for less than a passage.
     const isSelection = goal.trim() !== '' && groups.length === 1 && skipped.length === 0;
     const titles = items.length > 0 ? items.map((item) => item.text) : [title];
-    const found = isSelection ? undefined : chooseDivision(open, titles);
+    const found = isSelection ? undefined : matchPassages(items, chooseDivision(open, titles));
     if (found === undefined && items.length > 1)
       warn(
         `cannot tell which part of ${from} each item is, so a later night skips the file only as a whole; give each ticket one heading or list entry`,

@@ -15,6 +15,7 @@ import { BOOTSTRAP_DEFAULTS } from '#swarm/hosting/bootstrap.ts';
 import { eventually } from '../../../support/process/harness.ts';
 import { HostedProject } from '../../../support/runs/hosted-project.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
+import { writeAllowed } from '../../../support/runs/project-file.ts';
 import { write } from '../../../support/worktree/repository.ts';
 
 /** Stands in for npm, which needs a second for each call. It runs `SCRIPT.sh`, and fails as npm does for the file `peers`. */
@@ -184,6 +185,14 @@ test.each([
   const { plan, runOf } = await planned(WITH_CI);
   const { untried } = await runOf(edit(plan.text), options);
   expect(untried?.choices.map(({ what }) => what)).toEqual(changeable);
+});
+
+test('a project file keeps the checks of CI out of a trial, and its verify keeps the commands as they are', async () => {
+  const { bench, plan, runOf } = await planned(WITH_CI);
+  await writeAllowed(bench.repository.top, 'agents: 1\n');
+  expect((await runOf(plan.text)).untried.choices.map(({ ci }) => ci)).toEqual([undefined, undefined]);
+  await writeAllowed(bench.repository.top, 'verify: npm test\n');
+  expect((await runOf(plan.text)).untried.choices).toEqual([]);
 });
 
 test('the run of a plan without a verify says so, whoever starts it', async () => {

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { readGoalAnswer } from '#runs/planning/answer.ts';
+import { readOpenTickets } from '#runs/planning/ticket-skips.ts';
 import { listDivisions } from '#runs/planning/tickets.ts';
+import { readPlannings } from '#swarm/data-dir/plannings.ts';
+import { PlanningBench } from '../../../support/runs/planning.ts';
 
 /** The answer of a planner for the tickets of `file` that are called Dates and Times. One called Done is skipped. */
 function readPlan(
@@ -45,6 +48,18 @@ test.each([
     issues: ['item-12'],
     ids: ['ticket-11', 'ticket-12', 'item-12'],
   },
+  {
+    why: 'the planner has them right, although the titles have the words of each other',
+    file: '101. Times\n102. Dates',
+    answered: ['item-101', 'item-102'],
+    ids: ['item-101', 'item-102'],
+  },
+  {
+    why: 'an issue has the id of one',
+    file: '- APP-1 Dates\n- APP-2 Times',
+    issues: ['APP-1'],
+    ids: ['APP-1-2', 'APP-2', 'APP-1'],
+  },
   { why: 'the file has other parts than the plan', file: '7. Dates\n8. Times\n9. More', ids: ['item-1', 'item-2'] },
 ])('tickets are $ids if $why', ({ file, ids, ...answer }) => {
   expect(readPlan(file, answer).criteria.map(({ id }) => id)).toEqual(ids);
@@ -67,4 +82,21 @@ test('a word of the file stays, also if the planner has taken it for an id', () 
   });
   expect(plan.criteria.map(({ id }) => id)).toEqual(['item-7', 'item-8']);
   expect(plan.tasks[0].prompt).toBe(tasks[0].prompt);
+});
+
+test.each([
+  { why: 'its number', file: '101. Times\n102. Dates', ids: ['item-101', 'item-102'], first: 'item-101' },
+  {
+    why: 'its title, if its id may be a position',
+    file: '1. Times\n2. Dates',
+    ids: ['item-1', 'item-2'],
+    first: 'item-2',
+  },
+])('a later night knows the ticket of an item by $why', async ({ file, first, ids }) => {
+  const context = new PlanningBench({ 'todo.md': file }).context();
+  const tickets = await readOpenTickets({ ...context, backlog: undefined, from: `${context.cwd}/todo.md` });
+  const criteria = ['Dates', 'Times'].map((text, at) => ({ id: ids[at], text, item: {} }));
+  tickets.record({ criteria, tasks: [], text: '' });
+  const { digest } = listDivisions(file).at(-1)[0];
+  expect(readPlannings(context.project)[0].tickets).toContainEqual({ digest, ids: [first] });
 });
