@@ -110,7 +110,7 @@ export async function withOpenItems(planned: PlannedRun, { first, run }: FoundIt
   const whole = await readPlannedGoal(run);
   invariant(whole !== undefined, 'a run with items has a goal');
   const isFollowUp = readOrigins(run.record).itemsOf !== undefined;
-  const title = clip(`Open items${whole.title ? `: ${whole.title}` : ''}`, MAX_LINE_CHARS);
+  const title = clip(`Follow-up${whole.title ? `: ${whole.title}` : ''}`, MAX_LINE_CHARS);
   const goal = goalOfFollowUp(
     isFollowUp ? whole : { ...whole, title },
     first.record.goal?.items?.filter(takesFollowUp) ?? [],

@@ -71,8 +71,10 @@ const RUN_STATUS: Readonly<Record<string, Status>> = {
   cancelled: { kind: 'stopped', label: 'Cancelled' },
 };
 
-export function runStatusOf({ goalStatus, hasOnlyOpenItems, state }: RunEntry): Status {
+export function runStatusOf({ goalStatus, hasOnlyOpenItems, issues, reverted, state }: RunEntry): Status {
   if (state === 'finished' && hasOnlyOpenItems) return OPEN_ITEMS;
-  if (state === 'finished' && (goalStatus === 'unmet' || goalStatus === 'unchecked')) return VERDICTS[goalStatus];
+  // A revert outdates the check of a backlog, but the other issues keep their verdicts.
+  const isUnchecked = goalStatus === 'unchecked' && (issues === undefined || reverted === undefined);
+  if (state === 'finished' && (goalStatus === 'unmet' || isUnchecked)) return VERDICTS[goalStatus];
   return RUN_STATUS[state] ?? { kind: 'stopped', label: 'Stopped' };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { WAITING_FOR_TURN } from '#base/errors/reasons.ts';
-import { statusOf } from '#surfaces/board/page/status.ts';
+import { runStatusOf, statusOf } from '#surfaces/board/page/status.ts';
 import type { Card } from '#surfaces/board/wire.ts';
 import { card } from '../../../../support/board/scripted-server.ts';
 
@@ -18,4 +18,12 @@ test.each<{ why: string; task: Partial<Card>; label: string }>([
   { why: 'had none', task: { column: 'done', state: 'completed' }, label: 'Completed' },
 ])('$label: a task that $why', ({ label, task }) => {
   expect(statusOf(card('x', task), 10).label).toBe(label);
+});
+
+test.each([
+  { why: 'a goal', entry: { reverted: '1 task reverted' }, label: 'Not checked' },
+  { why: 'a backlog', entry: { issues: { done: 2, total: 3 } }, label: 'Not checked' },
+  { why: 'a backlog after a revert', entry: { issues: { done: 2, total: 3 }, reverted: '1 item' }, label: 'Finished' },
+])('a finished run without a current check: $why', ({ entry, label }) => {
+  expect(runStatusOf({ state: 'finished', goalStatus: 'unchecked', ...entry } as never).label).toBe(label);
 });
