@@ -7,6 +7,8 @@ import { hasState } from '#domain/item/item-state.ts';
 import { hasEnded, type RunJson } from '#domain/run/run.ts';
 import { hasOpenTasks } from '#domain/task/task.ts';
 import { isFollowable } from '#runs/read/following.ts';
+import { findBacklogKey } from '#runs/read/later-items.ts';
+import { revertsInOf } from '#runs/read/later-reverts.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import {
   currentGoalStatus,
@@ -32,19 +34,27 @@ type Shown = string | null;
 
 /**
  * Prefers the default run of a serving swarm, then the newest running run, then the newest run. The previous choice stays
- * while it is active, and after that until another run starts.
+ * while it is active, and after that until another run starts. A follow-up or a revert counts as the backlog that it acts on.
  */
 export function chooseRun({ isServing, runs }: Listing, previous?: Pick<Listing, 'runs'> & { shown: Shown }): Shown {
-  const running = runs.filter(({ state }) => state === 'running').map(({ id }) => id);
+  const running = runs.filter(({ state }) => state === 'running').map((run) => findBacklogId(run, runs) ?? run.id);
   const active: readonly Shown[] = isServing ? [null, ...running] : running;
-  const newest = runs[0]?.id ?? null;
+  const [latest] = runs;
+  const newest = latest === undefined ? null : (findBacklogId(latest, runs) ?? latest.id);
   const [first = newest] = active;
   if (previous === undefined) return first;
   const { shown } = previous;
   if (active.length > 0) return active.includes(shown) ? shown : first;
   const exists = shown === null || runs.some(({ id }) => id === shown);
-  const isNew = newest !== null && !previous.runs.some(({ id }) => id === newest);
+  const isNew = latest !== undefined && !previous.runs.some(({ id }) => id === latest.id);
   return exists && !isNew ? shown : newest;
+}
+
+/** The backlog among `runs` whose items `run` works on. The revert of a follow-up names only that follow-up. */
+function findBacklogId(run: RunJson, runs: readonly RunJson[]): string | undefined {
+  const revertsIn = revertsInOf(run);
+  const backlogKey = findBacklogKey(runs.find(({ key }) => key === revertsIn) ?? run);
+  return runs.find(({ goal, key }) => key === backlogKey && goal?.items !== undefined)?.id;
 }
 
 /** The list is sent with every change of the footer. */

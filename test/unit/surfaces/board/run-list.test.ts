@@ -3,9 +3,21 @@ import type { RunJson, RunState } from '#domain/run/run.ts';
 import { NO_USAGE } from '#domain/task/usage.ts';
 import { chooseRun, entryOf } from '#surfaces/board/run-list.ts';
 
-/** `b:running a:finished`, newest first. */
+/** The runs that refer to an earlier one, by id. */
+const ORIGINS: Readonly<Record<string, object>> = {
+  answer: { itemsOf: 'night' },
+  revert: { itemsOf: 'night', revertsIn: 'night' },
+  'revert-answer': { revertsIn: 'answer' },
+  'revert-a': { revertsIn: 'a' },
+};
+
+/** `b:running a:finished`, newest first. Only `night` is a backlog. */
 function runsOf(text: string): readonly RunJson[] {
-  return (text.match(/\S+/g) ?? []).map((word) => word.split(':')).map(([id, state]) => ({ id, state }) as RunJson);
+  return (text.match(/\S+/g) ?? []).map((word) => {
+    const [id = '', state] = word.split(':');
+    const goal = id === 'night' ? { items: [] } : undefined;
+    return { id, key: id, state, goal, settings: JSON.stringify(ORIGINS[id] ?? {}) } as unknown as RunJson;
+  });
 }
 
 test.each([
@@ -26,6 +38,17 @@ test.each([
   { why: 'even if that has ended already', runs: 'b:finished a:finished', before: 'a:finished', was: 'a', shown: 'b' },
   { why: 'the default run stays after down', runs: 'a:finished', before: 'a:finished', was: null, shown: null },
   { why: 'a deleted run gives way', runs: 'a:finished', before: 'b:finished a:finished', was: 'b', shown: 'a' },
+  { why: 'the night of the latest revert', runs: 'revert:finished a:finished night:finished', shown: 'night' },
+  { why: 'or of a reverted follow-up', runs: 'revert-answer:finished answer:finished night:finished', shown: 'night' },
+  {
+    why: 'a night stays when its follow-up starts',
+    runs: 'answer:running night:finished',
+    before: 'night:finished',
+    was: 'night',
+    shown: 'night',
+  },
+  { why: 'a follow-up whose night is deleted', runs: 'answer:finished a:finished', shown: 'answer' },
+  { why: 'a revert in a run without issues', runs: 'revert-a:finished a:finished', shown: 'revert-a' },
 ])('the board shows $shown: $why', ({ before, isServing = false, runs, shown, was = null }) => {
   const previous = before === undefined ? undefined : { runs: runsOf(before), shown: was };
   expect(chooseRun({ isServing, runs: runsOf(runs) }, previous)).toBe(shown);
