@@ -173,3 +173,36 @@ test('Back and Forward show the run, the view and the task that the address name
   await page.evaluate('history.go(-3)');
   await expect.poll(shown).toEqual(issues);
 });
+
+test('one Back returns from the follow-up of an issue to its row', async () => {
+  const latest = { kind: 'follow-up', state: 'done', runId: 'docs', taskId: 'tax' } as const;
+  const foot = backlogOf(3, {}, [done(3, { item: 'wish' })]);
+  const page = await open((await serve({ ...foot, itemOffers: [{ id: 'wish', actions: [], latest }] })).url);
+  await page.getByRole('button', { name: 'Followed up' }).click();
+  await page.waitForURL(/\?run=docs#\/tax\/about$/);
+  await page.goBack();
+  expect(page.url()).toMatch(/\?run=night$/);
+  await rowOf(page, '#3').waitFor();
+});
+
+test('the Close button of a long diff is in view', async () => {
+  const list = Array.from({ length: 30 }, (_, at) => ({ commit: `${at}`.padEnd(40, 'c0ffee'), task: 'prices' }));
+  const server = await serve(backlogOf(3, {}, [done(3, { commits: { run: 'night', list } })]));
+  const page = await open(server.url, { viewport: LAPTOP });
+  await page.getByRole('button', { name: /^Diff of #3/ }).click();
+  await page.getByRole('dialog').evaluate((dialog) => dialog.scrollTo(0, 0));
+  expect(await page.getByRole('dialog').evaluate((dialog) => dialog.scrollHeight)).toBeGreaterThan(LAPTOP.height);
+  const box = await page.getByRole('button', { name: 'Close' }).boundingBox();
+  expect(box && box.y + box.height).toBeLessThan(LAPTOP.height);
+});
+
+test('the board says that it is loading until the server has answered', async () => {
+  const page = await open((await serve(backlogOf(3))).url);
+  await rowOf(page, '#3').waitFor();
+  const held = Promise.withResolvers<void>();
+  await page.route('**/api/board', (route) => held.promise.then(() => route.continue()));
+  await page.reload();
+  await page.getByRole('heading', { name: 'Loading…' }).waitFor();
+  held.resolve();
+  await page.getByRole('heading', { name: 'webshop' }).waitFor();
+});

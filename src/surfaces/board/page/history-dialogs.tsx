@@ -184,7 +184,7 @@ export function Sentences({
   );
 }
 
-/** Displays the run of a task, and opens the task once the page has that run. */
+/** Displays the run of a task, and opens the task once the page has that run. One Back undoes both. */
 export function showTask({ id, runId }: Pick<StartedTask, 'id' | 'runId'>, view: View): void {
   const [before, name] = [runName.value, nameOf(runId)];
   if (name === before) return open(id, view);
@@ -192,6 +192,6 @@ export function showTask({ id, runId }: Pick<StartedTask, 'id' | 'runId'>, view:
   const stop = effect(() => {
     if (runName.value === before) return;
     stop();
-    if (runName.value === name) open(id, view);
+    if (runName.value === name) open(id, view, true);
   });
 }

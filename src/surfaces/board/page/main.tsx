@@ -92,7 +92,7 @@ function Header(): JSX.Element {
   return (
     <header class="head">
       <h1>
-        <bdi>{visible(foot.value?.swarm ?? '')}</bdi>
+        <bdi>{visible(foot.value?.swarm ?? 'Loading…')}</bdi>
       </h1>
       {foot.value?.runs.some(({ id }) => id !== null) && (
         <button type="button" aria-keyshortcuts="s" data-key="s" onClick={() => openDialog('runs')}>

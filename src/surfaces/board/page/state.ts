@@ -335,12 +335,14 @@ export function select({ column, id }: Card): void {
   });
 }
 
-/** Opens a task in the panel. `view` defaults to the current view, or else to the most relevant one. */
-export function open(id: string, view: View = opened.value?.view ?? defaultView(cards.value.get(id))): void {
-  const wasOpen = opened.value !== undefined;
-  opened.value = { id, view };
+/**
+ * Opens a task in the panel. `view` defaults to the current view, or else to the most relevant one. With `isSameStep`, the
+ * browser's history gets no new entry.
+ */
+export function open(id: string, view = opened.value?.view, isSameStep = opened.value !== undefined): void {
+  opened.value = { id, view: view ?? defaultView(cards.value.get(id)) };
   selected.value = id;
-  if (wasOpen) scheduleAddressUpdate();
+  if (isSameStep) scheduleAddressUpdate();
   // Push a history entry, so that the Back button closes the panel.
   else pushAddress({ isOpened: true });
 }
