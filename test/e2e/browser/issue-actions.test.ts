@@ -24,6 +24,9 @@ test('an issue is reverted without the other of its task, and a question is answ
   await rowOf(page, '#12').getByText('Reverted').waitFor(LATER_RUN);
   expect(repository.git('ls-tree', '--name-only', 'main:src')).toBe('item-11.mjs');
 
+  // A page whose address names no run opens on the night, although the revert is newer.
+  await rowOf(await open(link), '#13').waitFor();
+
   const hold = project.write('hold-item-13-follow-up', '');
   expect(await openAction(page, 'Answer #13')).toMatch(
     /What should wrapping cost\?.*A tester checks.*it lands on main\./s,
