@@ -336,13 +336,13 @@ export function select({ column, id }: Card): void {
 }
 
 /**
- * Opens a task in the panel. `view` defaults to the current view, or else to the most relevant one. With `isSameStep`, the
+ * Opens a task in the panel. `view` defaults to the current view, or else to the most relevant one. With `keepsEntry`, the
  * browser's history gets no new entry.
  */
-export function open(id: string, view = opened.value?.view, isSameStep = opened.value !== undefined): void {
+export function open(id: string, view = opened.value?.view, keepsEntry = opened.value !== undefined): void {
   opened.value = { id, view: view ?? defaultView(cards.value.get(id)) };
   selected.value = id;
-  if (isSameStep) scheduleAddressUpdate();
+  if (keepsEntry) scheduleAddressUpdate();
   // Push a history entry, so that the Back button closes the panel.
   else pushAddress({ isOpened: true });
 }
