@@ -230,7 +230,7 @@ function Disconnected({ since }: { since: number }): JSX.Element {
 
 function SwarmState({ line }: { line: Foot }): JSX.Element {
   const { coordinator, ended, holds, isConnected, members } = line;
-  if (ended !== null) return <span>No agents are running.</span>;
+  if (ended !== null) return <span>This run has no agents at work.</span>;
   if (currentRun.value?.state === 'stopped') return <span>No swarm is running.</span>;
   if (!isConnected) return <span class="lost">All nodes are unreachable. Showing the last known state.</span>;
   const lag = Math.max(0, ...members.filter(({ state }) => state === 'up').map((member) => member.lag));
