@@ -4,6 +4,7 @@ import { collectFindings } from '#domain/findings/collect.ts';
 import { type Finding, listFindingItems } from '#domain/findings/finding.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { hasState, type ItemState, itemState } from '#domain/item/item-state.ts';
+import { listItemsElsewhere } from '#domain/item/later-outcomes.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import type { ReportedTask } from './report-row.ts';
 
@@ -20,8 +21,16 @@ export function withoutRemovedWork<Task extends ReportedTask>(
   });
 }
 
-/** The findings of a run, except those about removed work, and the changes of behavior that its result lacks. */
+/**
+ * The findings of a run, and those of later runs about its items. It leaves out those about removed work, and the changes of
+ * behavior that its result lacks.
+ */
 export function listResultFindings(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): readonly Finding[] {
+  const later = listItemsElsewhere(goal?.items, tasks).flatMap(({ findings = [] }) => findings);
+  return [...listOwnFindings(goal, tasks), ...new Map(later.map((one) => [one.id, one])).values()];
+}
+
+function listOwnFindings(goal: GoalJson | undefined, tasks: readonly ReportedTask[]): readonly Finding[] {
   const findings = collectFindings(tasks);
   if (goal?.unfinished === undefined) return findings;
   const [kept, { items = [] }] = [withoutRemovedWork(goal, tasks), goal];

@@ -102,3 +102,8 @@ export function counted(count: number, noun: string): string {
 export function megabytes(bytes: number): string {
   return `${Math.max(0.1, bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0)} MB`;
 }
+
+/** The words of a text that may be ids of items. */
+export function listWords(text: string): readonly string[] {
+  return text.match(/\w(?:[\w.-]*\w)?/g) ?? [];
+}

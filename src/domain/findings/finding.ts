@@ -1,6 +1,6 @@
 /** The record of a problem or a change of behavior that an agent has noticed. */
 import type { TaskId } from '#base/values/ids.ts';
-import { listWords } from '../item/item.ts';
+import { listWords } from '#base/values/text.ts';
 import { bareId } from '../task/task-id.ts';
 
 export const FINDING_KINDS = ['regression', 'defect', 'older-fault', 'behavior-change', 'unclassified'] as const;

@@ -1,6 +1,7 @@
 /** An item: one of the separate wishes of a backlog, which the user reads, answers and closes by itself. */
 
 import { MAX_ITEMS } from '#base/limits/tasks.ts';
+import type { Finding } from '../findings/finding.ts';
 
 export const ITEM_OUTCOMES = ['done', 'partial', 'no-change', 'duplicate', 'open'] as const;
 
@@ -112,6 +113,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly pullRequest?: string;
   /** Present if a follow-up has taken the item over: the id of its run, to which the other fields belong. */
   readonly run?: string;
+  /** The open findings of that `run` about it, with ids such as `RUN/parser#2`. Absent if there are none. */
+  readonly findings?: readonly Finding[];
 }
 
 /** Whether an outcome or a state says that the run is to build nothing for its item. */
@@ -136,9 +139,4 @@ export function isItemAnswer({ source }: { readonly source?: string | null }): b
 export function joinClaims(...lists: readonly (readonly ItemClaim[] | undefined)[]): readonly ItemClaim[] | undefined {
   const latest = new Map(lists.flatMap((list) => list ?? []).map((claim) => [claim.id, claim]));
   return latest.size === 0 ? undefined : [...latest.values()].slice(-MAX_ITEMS);
-}
-
-/** The words of a text that may be ids of items. */
-export function listWords(text: string): readonly string[] {
-  return text.match(/\w(?:[\w.-]*\w)?/g) ?? [];
 }

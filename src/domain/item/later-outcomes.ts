@@ -57,6 +57,14 @@ export function withLaterRun(items: readonly ItemJson[], run: LaterRun): readonl
   return run.droppedItems === undefined ? changed : withRevertedItems(changed, []);
 }
 
+/** The items that a later run has taken over, unless `tasks` include those of that run. */
+export function listItemsElsewhere(
+  items: readonly ItemJson[] | undefined,
+  tasks: readonly Pick<TaskJson, 'runId'>[],
+): readonly ItemJson[] {
+  return (items ?? []).filter(({ run }) => run !== undefined && !tasks.some(({ runId }) => runId === run));
+}
+
 /** `items` with what git shows of them, by their ids, for a run whose log does not know it. */
 export function withFates(
   items: readonly ItemJson[],

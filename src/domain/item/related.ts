@@ -1,6 +1,7 @@
 /** Selects the items whose text an agent needs. */
 
-import { type ItemJson, listWords } from './item.ts';
+import { listWords } from '#base/values/text.ts';
+import type { ItemJson } from './item.ts';
 
 /**
  * The ids of an agent's `own` items, of those that its `texts` name by id or as `#NUMBER`, and of those that repeat one of

@@ -4,9 +4,9 @@
  */
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
+import { listWords } from '#base/values/text.ts';
 import type { ProposedTask } from '../goal/goal.ts';
 import { ISSUE_CAUSES, type IssueCause, type IssueChange } from '../item/issue-reading.ts';
-import { listWords } from '../item/item.ts';
 import { type FailureCause, LIMIT_KINDS } from '../task/cause.ts';
 import { grantableCommands } from '../task/denial.ts';
 import { REVIEW_COVERAGES, type Review } from '../task/evidence.ts';

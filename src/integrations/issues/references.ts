@@ -1,6 +1,6 @@
 /** Finds the issues that a text refers to, as GitHub links them. */
 
-import { listWords } from '#domain/item/item.ts';
+import { listWords } from '#base/values/text.ts';
 import type { Repository } from '../import/github-repository.ts';
 import { withoutCode } from '../import/visible-text.ts';
 

@@ -3,8 +3,8 @@
  * planner may number them by position instead, and on a later night it sees only those that are left.
  */
 
+import { listWords } from '#base/values/text.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
-import { listWords } from '#domain/item/item.ts';
 import { readTicketKey } from '#domain/item/ticket-key.ts';
 import { unusedId } from '#domain/task/task-id.ts';
 import { slugOf } from '#integrations/import/source.ts';

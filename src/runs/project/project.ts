@@ -19,7 +19,7 @@ import { listWaitingItems } from '#views/item-report.ts';
 import type { StartContext } from '../host/detach.ts';
 import { Catalog, listReadableRuns } from '../read/catalog.ts';
 import { impliedRun, type RunPurpose } from '../read/implied-run.ts';
-import { withLaterNights } from '../read/later-items.ts';
+import { withLaterFindings, withLaterNights } from '../read/later-items.ts';
 import { SwarmLog } from '../read/log-reader.ts';
 import { ambiguousTaskAmong, bestMatches, fullIdInRun, unknownTaskAmong } from '../read/names.ts';
 import { type NamedRun, Run } from './run.ts';
@@ -72,7 +72,10 @@ export class Project {
   async runs(): Promise<readonly NamedRun[]> {
     const entries = await this.#catalog.currentRuns();
     const all = entries.map(({ run }) => run);
-    return entries.map(({ log, run }) => new Run(this.context, log, withLaterNights(run, all)));
+    const runs: NamedRun[] = [];
+    for (const { log, run } of entries)
+      runs.push(new Run(this.context, log, await withLaterFindings(withLaterNights(run, all), entries)));
+    return runs;
   }
 
   /**

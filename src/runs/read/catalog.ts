@@ -13,7 +13,7 @@ import { hasLiveNode, isUp, runFolders, standingSwarm, swarmFolders } from '#swa
 import { isSecured } from '#swarm/data-dir/security-folder.ts';
 import type { ProjectFolder } from '#swarm/data-dir/state-folder.ts';
 import type { ReadContext } from '../record/context.ts';
-import { listFollowUps, withLaterItems, withLaterNights } from './later-items.ts';
+import { listFollowUps, withLaterFindings, withLaterItems, withLaterNights } from './later-items.ts';
 import { laterRevertsAmong } from './later-reverts.ts';
 import { SwarmLog } from './log-reader.ts';
 
@@ -92,7 +92,8 @@ export class Catalog {
     const all = reachable.map(({ run }) => run);
     const followUps = listFollowUps(found.run, all);
     const later = await Promise.all(reachable.filter(({ run }) => followUps.includes(run)).map(withLaterReverts));
-    return { ...found, run: withLaterNights(withLaterItems(await withLaterReverts(found), later), all) };
+    const current = withLaterNights(withLaterItems(await withLaterReverts(found), later), all);
+    return { ...found, run: await withLaterFindings(current, reachable) };
   }
 
   /** The ids of the runs in all logs except that of the swarm in `root`, and one whose other machines are down. */

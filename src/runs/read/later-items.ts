@@ -1,12 +1,14 @@
 /** Finds the runs that continue the open items of a backlog, or take items out of its pull request. Each may be in a log of its own. */
 
+import { ifSwarmError } from '#base/errors/errors.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { hasState, itemState, takesFollowUp, withState } from '#domain/item/item-state.ts';
 import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import type { RunJson } from '#domain/run/run.ts';
+import { markReverted } from '#domain/task/reverts.ts';
 import { isDelivered, isResultEmpty } from '#views/run-result.ts';
-import { readOrigins } from './later-reverts.ts';
+import { type LoggedRun, readOrigins } from './later-reverts.ts';
 
 /** The key of the run that first had the items of `run`. */
 export function findBacklogKey(run: RunJson): string {
@@ -63,6 +65,29 @@ export function withLaterItems(run: RunJson, runs: readonly RunJson[]): RunJson 
   }));
   if (run.goal?.items === undefined || later.length === 0) return run;
   return { ...run, goal: { ...run.goal, items: later.reduce(withLaterRun, run.goal.items) } };
+}
+
+/** The record of a run, in which an item that one of `all` has taken over has the findings that the report of that run has about it. */
+export async function withLaterFindings(run: RunJson, all: readonly LoggedRun[]): Promise<RunJson> {
+  if (run.goal?.items === undefined) return run;
+  let { items } = run.goal;
+  for (const { log, run: later } of all) {
+    const isTaken = (item: ItemJson): boolean => item.run === later.id && !hasState(item, 'reverted');
+    if (!items.some(isTaken)) continue;
+    const { deriveReport } = await import('#views/report-facts.ts');
+    // A run may be deleted meanwhile.
+    const { facts } = deriveReport(later.goal, markReverted((await log.tasks(later.id).catch(ifSwarmError)) ?? []));
+    const found = facts.flatMap((fact) => {
+      if (fact.kind !== 'finding') return [];
+      const about = { ...fact.finding.about, items: fact.items.map(({ id }) => id) };
+      return { ...fact.finding, id: `${later.id}/${fact.finding.id}`, about };
+    });
+    items = items.map((item) => {
+      const findings = found.filter(({ about }) => about.items.includes(item.id));
+      return isTaken(item) && findings.length > 0 ? { ...item, findings } : item;
+    });
+  }
+  return { ...run, goal: { ...run.goal, items } };
 }
 
 /**

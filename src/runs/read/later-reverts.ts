@@ -12,7 +12,7 @@ import { splitTaskId } from '#domain/task/task-id.ts';
 import { findCarrier, findPendingDelivery, type RevertFamily, withOwnPendingReverts } from './pending-reverts.ts';
 import type { LogReader } from './run-log.ts';
 
-interface LoggedRun {
+export interface LoggedRun {
   readonly log: Pick<LogReader, 'tasks'>;
   readonly run: RunJson;
 }

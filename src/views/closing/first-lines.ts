@@ -3,6 +3,7 @@
 import { counted } from '#base/values/text.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { hasState, type ItemState, isClaimed } from '#domain/item/item-state.ts';
+import { listItemsElsewhere } from '#domain/item/later-outcomes.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
 import { commandText, countPassed, countUnpassed } from '../evidence-text.ts';
 import { nameItem } from '../item-names.ts';
@@ -54,8 +55,12 @@ export function listFirstLines(report: Report, place: string, markup: ItemMarkup
   const unverified =
     report.facts.some(({ kind }) => kind === 'unverified') &&
     `${groups.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`;
+  const later = [...Map.groupBy(listItemsElsewhere(items, report.tasks), ({ run = '' }) => run)].map(
+    ([run, some]) => `run ${markup.text(run)} (${markup.items(some)})`,
+  );
+  const scope = later.length > 0 && `The tests and the cost here leave out the later ${later.join(' and ')}.`;
   const first = commits === 0 ? `${count}.` : `${count}, in ${counted(commits, 'commit')}${place}`;
-  return [first, others.join(' '), ...verified, unverified || '', doubts.join(' ')].filter(Boolean);
+  return [first, others.join(' '), ...verified, unverified || '', scope || '', doubts.join(' ')].filter(Boolean);
 }
 
 /** The groups of items that share a commit, each once. */

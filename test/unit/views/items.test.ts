@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { factsOf, landingOf } from '#runs/land/landing-outcome.ts';
-import { withLaterItems } from '#runs/read/later-items.ts';
+import { closingMessageOf } from '#runs/read/closing-message.ts';
+import { withLaterFindings, withLaterItems } from '#runs/read/later-items.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { goalView } from '#surfaces/mcp/goal-view.ts';
 import { closingLines } from '#views/fixed-issues.ts';
@@ -108,6 +109,41 @@ test('beside a landed run, an answered item is done only when its follow-up has 
     'pending',
     'open',
   ]);
+});
+
+/** A night whose items `i1` and `i2` the run `later` has taken over, with the `concerns` of its coder. */
+async function continued(concerns: readonly string[]) {
+  const [night, log] = [new BacklogLog().deliver(), new BacklogLog().deliver({ concerns })];
+  for (const one of [night, log]) one.judge({});
+  const later = { ...log.run('r'), id: 'later' };
+  const laterTasks = log.tasks.map((task) => ({ ...task, runId: 'later' }));
+  const items = withLaterRun(night.goal.items, { id: 'later', items: later.goal.items.slice(0, 2) });
+  const logged = { run: later, log: { tasks: async () => laterTasks } };
+  const run = await withLaterFindings({ ...night.run('r'), goal: { ...night.goal, items } }, [logged]);
+  return { run, tasks: night.tasks, laterTasks };
+}
+
+test('a night has the findings of a later run about the items that it has taken over, each once', async () => {
+  const concerns = ['[regression, low] i1 and i2 break mocks.', '[defect, low] i3 is slow.'];
+  const { laterTasks, run, tasks } = await continued(concerns);
+  const { facts, items } = deriveReport(run.goal, tasks);
+  expect(items.map(({ findings }) => findings.length).slice(0, 3)).toEqual([1, 1, 0]);
+  expect(facts.filter(({ kind }) => kind === 'finding')).toMatchObject([
+    { finding: { id: expect.stringMatching(/^later\//) } },
+  ]);
+  expect(closingMessageOf(run, tasks).lists).toContainEqual({
+    heading: 'What worked before and now fails',
+    items: [{ text: expect.stringContaining('break mocks') }],
+  });
+  // The description of a pull request has the tasks of both runs.
+  expect(deriveReport(run.goal, [...tasks, ...laterTasks]).items[0].findings).toHaveLength(1);
+});
+
+test('the message of a night names the later runs whose tests and cost it lacks', async () => {
+  const { laterTasks, run, tasks } = await continued([]);
+  const line = 'The tests and the cost here leave out the later run later (#1 and #2).';
+  expect(closingMessageOf(run, tasks).firstLines).toContain(line);
+  expect(closingMessageOf(run, [...tasks, ...laterTasks]).firstLines).not.toContain(line);
 });
 
 test('of two follow-ups that started at once, neither opens what the other has done', () => {

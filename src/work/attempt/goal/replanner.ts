@@ -1,7 +1,7 @@
 /** Builds the question for the planner of a running run, and reads its answer. */
 
 import { MAX_DEPENDENCIES, MAX_NOTE_CHARS, MAX_PATTERN_CHARS, MAX_TASK_FILES } from '#base/limits/tasks.ts';
-import { oneLine, shortened } from '#base/values/text.ts';
+import { listWords, oneLine, shortened } from '#base/values/text.ts';
 import { withAcceptance } from '#definitions/task-file/read-task.ts';
 import { isObject } from '#domain/commands/shape.ts';
 import { type FindingReport, readFindingIds } from '#domain/findings/finding.ts';
@@ -9,7 +9,6 @@ import { hasItems, type ProposedTask, type RunGoal } from '#domain/goal/goal.ts'
 import { proposalErrors, subjectOf } from '#domain/goal/proposal.ts';
 import { listUntriedDamage, withoutStuckItems } from '#domain/goal/referral.ts';
 import { isCheck } from '#domain/goal/round.ts';
-import { listWords } from '#domain/item/item.ts';
 import { normalisePattern } from '#domain/machine/glob.ts';
 import { bareId, unusedId } from '#domain/task/task-id.ts';
 import type { RuntimeVersions } from '#prompts/passages.ts';

@@ -1,10 +1,11 @@
 /** Keeps commit messages from closing unrelated issues when they reach the default branch on GitHub or GitLab. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
+import { listWords } from '#base/values/text.ts';
 import { withoutFindingIds } from '#domain/findings/finding.ts';
 import { LANDING_SOURCE } from '#domain/goal/goal.ts';
 import type { ItemClaim } from '#domain/item/item.ts';
-import { listWords, needsNoWork } from '#domain/item/item.ts';
+import { needsNoWork } from '#domain/item/item.ts';
 import type { TaskItem } from '#domain/task/planned.ts';
 
 /** An item with the name by which a commit message refers to it, such as `#12`. A ticket without a number has none. */
