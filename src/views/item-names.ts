@@ -85,10 +85,15 @@ export function formatItemArgument(runId: string, id: string, items: NamedItems 
   return shellWord(`${runId}/${isTaken ? name : short}`);
 }
 
-/** The items that a user may mean by `name`: an id, a name, or a number. Several have the same number. */
+/**
+ * The items that a user may mean by `name`: an id, a name, or a number. Several have the same number. An id may follow a `#`,
+ * which tells it from a task with that id.
+ */
 export function findNamedItems<Item extends NamedItems[number]>(name: string, items: readonly Item[]): readonly Item[] {
   const exact = items.find(({ id }) => id === name) ?? items.find((item) => longNameOf(item) === name);
-  return exact ? [exact] : items.filter((item) => [name, `#${name}`].includes(shortNameOf(item)));
+  if (exact) return [exact];
+  const numbered = items.filter((item) => [name, `#${name}`].includes(shortNameOf(item)));
+  return numbered.length > 0 ? numbered : items.filter(({ id }) => `#${id}` === name);
 }
 
 function hasTask(items: NamedItems, id: string): boolean {

@@ -72,8 +72,8 @@ export function dispatch(exchange: Exchange, path: string, services: Services): 
   const key = [resource, ...(id === '' ? [] : ['ID']), part].join('/');
   const routes = { ...TASK_ROUTES, ...(name === undefined ? PROJECT_ROUTES : RUN_ROUTES) };
   const route = more.length === 0 ? routes[key] : undefined;
-  // `#12` is the name of an item.
-  const isValid = id === '' || isId(id) || /^#\d+$/.test(id);
+  // Only an item can be named with a `#`.
+  const isValid = id === '' || isId(id.replace(/^#/, ''));
   if (route === undefined || !isValid || (name !== undefined && !isId(name))) {
     throw httpError(404, 'not found');
   }

@@ -19,7 +19,8 @@ test.each(ITEMS)('$id is called $name, and is found by that and by its argument'
   const { argument, id, name } = item;
   expect([nameItem(id, ITEMS), formatItemArgument('r', id, ITEMS)]).toEqual([name, argument]);
   const pasted = execFileSync('bash', ['-c', `printf %s ${argument}`], { encoding: 'utf8' });
-  for (const typed of [id, name, pasted.slice('r/'.length)]) expect(findNamedItems(typed, ITEMS)).toEqual([item]);
+  for (const typed of [id, `#${id}`, name, pasted.slice('r/'.length)])
+    expect(findNamedItems(typed, ITEMS)).toEqual([item]);
 });
 
 test('a number that several items have finds them all', () => {

@@ -16,8 +16,8 @@ export function ItemActions({ row }: { row: ReportRow }): JSX.Element | null {
   const offer = offerOf(row);
   if (offer === undefined) return null;
   const { label, text: title, evidence: details } = row;
-  // A task can have the id of an item, and the server would then act on all of that task. No task is called `#12`.
-  const subject = { id: label?.startsWith('#') ? label : offer.id, label, title, details };
+  // A task can have the id of an item, and the server would then act on all of that task. No task's id begins with `#`.
+  const subject = { id: `#${offer.id}`, label, title, details };
   return (
     <>
       {offer.actions.map((action) => (
