@@ -30,8 +30,8 @@ import { TestRepository } from '../../../support/worktree/repository.ts';
 
 export type Role = 'local' | 'shared' | 'stand-in';
 
-/** Commands that depend on timing, or belong to the merge queue. */
-const UNRECORDED = /^renew-run$|-(queue|merge|landing)$/;
+/** Commands that belong to the merge queue. */
+const UNRECORDED = /-(queue|merge|landing)$/;
 const RECORDED_EVENTS = new Set(['launched', 'started', 'draining', 'halted', 'stopping', 'stopped']);
 const RECORDED_WARNINGS = /^(stopping the run|connected to the swarm again)/;
 
@@ -50,6 +50,7 @@ export class HostedStory {
   readonly #halted = new AbortController();
   readonly #started = new AbortController();
   readonly #scripts: Promise<unknown>[] = [];
+  #latestLeaseChange: Promise<unknown> = Promise.resolve();
   #workers: EmbeddedLaunch | undefined;
 
   static async open(role: Role): Promise<HostedStory> {
@@ -126,9 +127,11 @@ export class HostedStory {
   }
 
   /** Lets the lease of the host expire, and takes the run over as a stand-in on the machine `server`. */
-  async standIn(): Promise<RunFence> {
-    const held = await this.#expire();
-    return this.log.execute({ kind: 'take-run', ...held, host: 'server', helpers: 'joined', isStandIn: true });
+  standIn(): Promise<RunFence> {
+    return this.#changeLease(async () => {
+      const held = await this.#expire();
+      return this.log.execute({ kind: 'take-run', ...held, host: 'server', helpers: 'joined', isStandIn: true });
+    });
   }
 
   /** Kills the workers, as a second Ctrl-C does, and waits until they are gone. */
@@ -177,9 +180,18 @@ export class HostedStory {
     };
   }
 
+  /** The host renews its lease on a timer. Renewals and takeovers take turns, so that none falls between an expiry and its takeover. */
+  #changeLease<Result>(change: () => Promise<Result>): Promise<Result> {
+    const changed = this.#latestLeaseChange.then(change);
+    this.#latestLeaseChange = Promise.allSettled([changed]);
+    return changed;
+  }
+
   async #expire(): Promise<RunFence> {
     const held = await this.held();
-    await this.log.execute({ kind: 'expire-run', ...held, renewedAt: held.fence });
+    const { lines } = await this.log.query({ kind: 'log', from: held.fence, limit: 10_000 });
+    const renewal = lines.findLast(({ command }) => (command as TaskCommand | null)?.kind === 'renew-run');
+    await this.log.execute({ kind: 'expire-run', ...held, renewedAt: renewal?.index ?? held.fence });
     return held;
   }
 
@@ -201,6 +213,7 @@ export class HostedStory {
   /** Records the calls of the host's clients and workers, and passes them on. */
   #watch(): void {
     const take = (step: string): Promise<void> => this.#take(step);
+    const changeLease = this.#changeLease.bind(this);
     const { close, execute, scopeTo } = ClusterClient.prototype;
     const clients = new Set<ClusterClient>();
     vi.spyOn(ClusterClient.prototype, 'scopeTo').mockImplementation(function (this: ClusterClient, runId) {
@@ -212,6 +225,7 @@ export class HostedStory {
       command: TaskCommand,
       options,
     ) {
+      if (command.kind === 'renew-run') return changeLease(() => execute.call(this, command, options));
       if (command.kind === 'start-run' || command.kind === 'take-run') clients.add(this);
       if (clients.has(this) && !UNRECORDED.test(command.kind)) await take(command.kind);
       return execute.call(this, command, options);
