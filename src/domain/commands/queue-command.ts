@@ -80,7 +80,7 @@ export interface Rejection {
   readonly ignored?: readonly string[];
   /** The head fails without this work too. If the task parks, its work is tried together with later work. */
   readonly isBaseRed?: true;
-  /** With `BASE_FAILING`: how many lines with failures of the base are gone. From level 15. */
+  /** The number of failure lines of the base that the work has removed. Only with `BASE_FAILING`, from log level 15. */
   readonly fixedOfBase?: number;
   /**
    * Set if the earlier tests of the batch have not clearly passed, which may be the fault of any of its tasks. The attempt

@@ -14,7 +14,7 @@ export interface IssueChange {
   readonly text: string;
   /** Present if it was closed as not planned, or as a duplicate whose work no other item needs, or if its pull request was closed. */
   readonly isNotPlanned?: true;
-  /** Those of the causes that apply, in the order of `ISSUE_CAUSES`. From log level 15. */
+  /** The reasons for dismissing its item, in the order of `ISSUE_CAUSES`. From log level 15. */
   readonly causes?: readonly IssueCause[];
 }
 

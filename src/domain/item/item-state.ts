@@ -35,7 +35,7 @@ type Case =
   | { readonly is: 'to-take-out'; readonly delivery: 'to-take-out' }
   /** The run has given it up, and has removed its work. */
   | { readonly is: 'taken-out'; readonly delivery: 'skipped'; readonly takenOutBy: string }
-  /** It is not done, and the result goes on without it. There was nothing to remove. */
+  /** It is not done, and the run continues without it. There was nothing to remove. */
   | { readonly is: 'left-out'; readonly delivery: 'skipped'; readonly takenOutBy?: undefined }
   /** A user has undone its work. If that was only one of its tasks, the run may have to take out the rest. */
   | { readonly is: 'reverted'; readonly delivery: Delivery };

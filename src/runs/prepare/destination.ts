@@ -17,7 +17,7 @@ interface PlacedTask {
   readonly newRun?: PlannedRun | undefined;
   /** The ids of the items that the task works on or reverts. */
   readonly items: readonly string[];
-  /** For a revert of items, the ids of all that are reverted after it. */
+  /** The ids of all items that will be reverted once the task has merged, including earlier ones. Only for a revert of items. */
   readonly reverted?: readonly string[] | undefined;
 }
 

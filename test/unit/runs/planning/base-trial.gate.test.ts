@@ -195,7 +195,7 @@ test('a project file keeps the checks of CI out of a trial, and its verify keeps
   expect((await runOf(plan.text)).untried.choices).toEqual([]);
 });
 
-test('the run of a plan without a verify says so, whoever starts it', async () => {
+test('the run of a plan without a verify says so on every surface', async () => {
   const { bench, plan, runOf } = await planned({ 'package.json': '{}' });
   await runOf(plan.text, { verify: 'true' });
   expect(bench.warnings.join()).not.toContain('no test has run');
