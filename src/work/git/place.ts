@@ -52,18 +52,40 @@ export function resultBranch(run: string): string {
   return `raft/${refName(run)}/result`;
 }
 
-/** Whether a branch has the name of some run's result. */
-export function isResultBranch(name: string): boolean {
-  return /^raft\/.+\/result$/.test(name) && !isItemBranch(name);
-}
-
-/** The branch of an item's own pull request. It exists only in the remote. */
+/** The branch of an item's own pull request, before `toRemoteBranch`. It exists only in the remote. */
 export function itemBranch(run: string, itemId: string): string {
   return `raft/${refName(run)}/item/${refName(itemId)}`;
 }
 
+/** The start of the names of all branches of runs, and the default of the key `branchPrefix`. */
+export const BRANCH_PREFIX = 'raft/';
+
+/** The name under which a branch of a run is pushed for a pull request. */
+export function toRemoteBranch(branch: string, plan: { readonly branchPrefix?: string | undefined }): string {
+  return `${plan.branchPrefix ?? BRANCH_PREFIX}${branch.slice(BRANCH_PREFIX.length)}`;
+}
+
+/** Whether `name` is what `toRemoteBranch` makes of `branch`, with any prefix. */
+export function isRemoteNameOf(branch: string, name: string): boolean {
+  return name.endsWith(branch.slice(BRANCH_PREFIX.length));
+}
+
+/**
+ * Matches the name of a run's branch up to the end of the run's id. It accepts any `branchPrefix`, so that a change of that
+ * key hides no pull request. Outside `raft/`, the digits with which `runName` ends an id tell the branch from a person's.
+ */
+const RUN_IN_BRANCH = String.raw`(?:raft/[^/]+|.+-\d{4}-\d{4}-\d{6}(?:-\d+)?)`;
+const RESULT_BRANCH = new RegExp(`^${RUN_IN_BRANCH}/result$`);
+const ITEM_BRANCH = new RegExp(`^${RUN_IN_BRANCH}/item/[^/]+$`);
+
+/** Whether a branch has the name of some run's result, here or in the remote. */
+export function isResultBranch(name: string): boolean {
+  return RESULT_BRANCH.test(name) && !isItemBranch(name);
+}
+
+/** Whether a branch in the remote has the name of some item's. */
 export function isItemBranch(name: string): boolean {
-  return /^raft\/[^/]+\/item\/[^/]+$/.test(name);
+  return ITEM_BRANCH.test(name);
 }
 
 /** Whether a run may have opened a pull request from a branch. */
