@@ -46,6 +46,7 @@ export interface Thread {
 
 export interface Pull {
   readonly number: number;
+  readonly author: string;
   readonly branch: string;
   base: string;
   readonly title: string;
@@ -75,6 +76,8 @@ export class GitHubModel {
   /** Default: `read`. */
   readonly permissions: Record<string, string> = { ann: 'write' };
   quota: { limit: number; remaining: number; resetAt: string } | null = null;
+  /** Set for the token of an Actions job: the `permissions` of its workflow. */
+  jobPermissions: Readonly<Record<string, string>> | undefined;
   /** The token may not read check runs. */
   isFineGrained = false;
   /** The jobs of the workflow `CI` for a commit. It runs when the commit is first looked at. */
@@ -93,6 +96,16 @@ export class GitHubModel {
     return new Date(Date.UTC(2026, 0, 1, 0, 0, this.#seconds)).toISOString().replace('.000', '');
   }
 
+  /** The account of the token. */
+  get viewer(): string {
+    return this.jobPermissions === undefined ? VIEWER : 'github-actions[bot]';
+  }
+
+  /** Whether the token has this access, such as `write`, to a scope, such as `issues`. */
+  allows(scope: string, access: 'read' | 'write'): boolean {
+    return this.jobPermissions === undefined || [access, 'write'].includes(this.jobPermissions[scope] ?? '');
+  }
+
   /** The first one. */
   get pull(): Pull {
     const [pull] = this.pulls;
@@ -105,6 +118,7 @@ export class GitHubModel {
     const number = this.pulls.length + 1;
     const pull: Pull = {
       number,
+      author: this.viewer,
       branch,
       base: 'main',
       title: '',
@@ -194,7 +208,9 @@ export class GitHubModel {
 
   /** The texts of the user's marked replies to a comment. */
   repliesTo({ id }: Posted): readonly string[] {
-    return this.posted.flatMap(({ author, body }) => (author === VIEWER && body.includes(` to=${id} `) ? body : []));
+    return this.posted.flatMap(({ author, body }) =>
+      author === this.viewer && body.includes(` to=${id} `) ? body : [],
+    );
   }
 
   runsOf(commit: string): readonly WorkflowRun[] {

@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { schema as published } from '@octokit/graphql-schema';
 import { buildClientSchema, graphql, type IntrospectionQuery } from 'graphql';
 import type { Tool } from '#integrations/import/tool.ts';
-import { GitHubModel, VIEWER } from './github-model.ts';
+import { GitHubModel } from './github-model.ts';
 import { FORBIDDEN, rootOf } from './resolvers.ts';
 
 const schema = buildClientSchema(published.json as unknown as IntrospectionQuery);
@@ -36,6 +36,7 @@ export type Intercept = (request: Request, execute: () => Promise<Response>) => 
 
 export const BAD_GATEWAY: Response = { status: 502, body: { message: 'Bad Gateway' } };
 const NOT_FOUND: Response = { status: 404, body: { message: 'Not Found' } };
+const NOT_FOR_APPS: Response = { status: 403, body: { message: 'Resource not accessible by integration' } };
 const ok = (body: unknown): Response => ({ status: 200, body });
 
 /** Stands in for `gh` within this process, for reading issues and pull requests. Every issue has the label. */
@@ -98,13 +99,26 @@ export class GitHubServer {
     const operation = /^mutation[^{]*\{\s*(\w+)|^query ?(\w*)/.exec(query ?? '');
     const request = { name: operation?.[1] ?? operation?.[2] ?? `${method} ${route}`, path, variables };
     this.requests.push(request);
-    const execute = async () => (query === undefined ? this.#rest(request) : this.#graphql(query, variables));
+    const execute = async () => {
+      const isAllowed = this.#isAllowed(request, query ?? '');
+      if (query === undefined) return isAllowed ? this.#rest(request) : NOT_FOR_APPS;
+      if (isAllowed) return this.#graphql(query, variables);
+      return ok({ data: { [request.name]: null }, errors: [{ type: 'FORBIDDEN', ...(NOT_FOR_APPS.body as object) }] });
+    };
     const response = await this.intercept(request, execute);
     if (response === undefined) return void incoming.socket.destroy();
     const { body, headers, status } = response;
     const type = typeof body === 'string' ? 'text/plain' : 'application/json';
     outgoing.writeHead(status, { 'content-type': type, ...headers });
     outgoing.end(typeof body === 'string' ? body : JSON.stringify(body));
+  }
+
+  /** Whether the permissions of the token cover a change, or a request about Actions. */
+  #isAllowed({ name, variables }: Request, query: string): boolean {
+    if (name.includes(' /actions/')) return this.model.allows('actions', name.startsWith('GET') ? 'read' : 'write');
+    if (!query.startsWith('mutation')) return true;
+    const isOnIssue = /"I_\d+"/.test(JSON.stringify(variables));
+    return this.model.allows(isOnIssue ? 'issues' : 'pull-requests', 'write');
   }
 
   async #graphql(source: string, variableValues: Record<string, unknown>): Promise<Response> {
@@ -118,7 +132,8 @@ export class GitHubServer {
 
   #rest({ name, path }: Request): Response {
     const { model } = this;
-    if (/^GET (?:\/api\/v3)?\/user$/.test(name)) return ok({ login: VIEWER });
+    if (/^GET (?:\/api\/v3)?\/user$/.test(name))
+      return model.jobPermissions ? NOT_FOR_APPS : ok({ login: model.viewer });
     const [, login] = /^GET \/collaborators\/(.+)\/permission$/.exec(name) ?? [];
     if (login !== undefined) return ok({ permission: model.permissions[login] ?? 'read' });
     const [, kind = '', id, action = ''] = /\/(runs|jobs|blobs)\/(\d+)\/?(.*)$/.exec(name) ?? [];

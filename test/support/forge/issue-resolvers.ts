@@ -24,7 +24,7 @@ export interface MockIssue {
 }
 
 const dateOf = (at: Time) => (typeof at === 'string' ? at : new Date(Date.UTC(2020, 0, at)).toISOString());
-const actor = (login: string) => ({
+export const actor = (login: string) => ({
   __typename: login.endsWith('[bot]') ? 'Bot' : 'User',
   login: login.replace('[bot]', ''),
 });

@@ -1,15 +1,7 @@
 /** Maps the model to GitHub's GraphQL types. A mutation that is missing here, such as a merge or an approval, is an error. */
 
-import {
-  type GitHubModel,
-  type Posted,
-  type Pull,
-  progress,
-  type Thread,
-  VIEWER,
-  type WorkflowRun,
-} from './github-model.ts';
-import { issueResolvers } from './issue-resolvers.ts';
+import { type GitHubModel, type Posted, type Pull, progress, type Thread, type WorkflowRun } from './github-model.ts';
+import { actor, issueResolvers } from './issue-resolvers.ts';
 
 type Input = { readonly input: Record<string, string> };
 type Paging = { readonly first?: number; readonly last?: number; readonly after?: string | null };
@@ -38,10 +30,10 @@ export function rootOf(model: GitHubModel): object {
     ...one,
     url: `${repositoryUrl}/pull/1#${one.id}`,
     isMinimized: false,
-    viewerDidAuthor: one.author === VIEWER,
+    viewerDidAuthor: one.author === model.viewer,
     authorCanPushToRepository: model.permissions[one.author] === 'write',
     diffHunk: '@@ -0,0 +1 @@\n+code',
-    author: { __typename: one.author.endsWith('[bot]') ? 'Bot' : 'User', login: one.author.replace('[bot]', '') },
+    author: actor(one.author),
   });
   const thread = (one: Thread) => ({
     ...one,
@@ -87,7 +79,10 @@ export function rootOf(model: GitHubModel): object {
     const [jobs, own] = [model.runsOf(oid).flatMap(jobsOf), statuses.filter((one) => one.commit === oid)];
     const byState = { checkRunCountsByState: counts(jobs), statusContextCountsByState: counts(own) };
     // The order is not specified.
-    const nodes = [...own, ...jobs.map((job) => (model.isFineGrained ? new Error(FORBIDDEN) : job))].toReversed();
+    const nodes = [
+      ...own,
+      ...jobs.map((job) => (model.isFineGrained || !model.allows('checks', 'read') ? new Error(FORBIDDEN) : job)),
+    ].toReversed();
     const contexts = (paging: Paging) => ({ ...connection(nodes)(paging), ...byState });
     return jobs.length + own.length === 0 ? null : { __typename: 'StatusCheckRollup', id: `R_${oid}`, contexts };
   };
@@ -110,7 +105,7 @@ export function rootOf(model: GitHubModel): object {
         mergeStateStatus: 'CLEAN',
         isCrossRepository: false,
       },
-      ...{ createdAt: model.now, viewerDidAuthor: true, author: { __typename: 'User', login: VIEWER } },
+      ...{ createdAt: model.now, viewerDidAuthor: one.author === model.viewer, author: actor(one.author) },
       ...{ headRefName: one.branch, headRefOid: head, baseRefName: one.base, headRepository: repository },
       baseRef: base === undefined ? null : { target: commit(base) },
       mergeable: () => (model.mergedTree(one) === undefined ? 'CONFLICTING' : 'MERGEABLE'),
@@ -127,7 +122,7 @@ export function rootOf(model: GitHubModel): object {
       ...one.fields,
     };
   };
-  const issues = issueResolvers(model, VIEWER);
+  const issues = issueResolvers(model, model.viewer);
   const repository = {
     ...issues.repository,
     ...{
@@ -164,7 +159,7 @@ export function rootOf(model: GitHubModel): object {
     return all[kind]?.().find((one) => one?.id === id) ?? missing(id);
   };
   const add = (list: Posted[] | undefined, { input }: Input) =>
-    list === undefined ? missing('') : model.post(list, VIEWER, input.body ?? '');
+    list === undefined ? missing('') : model.post(list, model.viewer, input.body ?? '');
   const update = ({ input }: Input) => {
     const found = model.posted.find(({ id }) => id === (input.id ?? input.pullRequestReviewCommentId));
     return found === undefined ? missing('') : { edited: model.edit(found, input.body ?? '') };
