@@ -117,7 +117,7 @@ export class GitHubServer {
   #isAllowed({ name, variables }: Request, query: string): boolean {
     if (name.includes(' /actions/')) return this.model.allows('actions', name.startsWith('GET') ? 'read' : 'write');
     if (!query.startsWith('mutation')) return true;
-    const isOnIssue = /"I_\d+"/.test(JSON.stringify(variables));
+    const isOnIssue = /"IC?_[\d_]+"/.test(JSON.stringify(variables));
     return this.model.allows(isOnIssue ? 'issues' : 'pull-requests', 'write');
   }
 

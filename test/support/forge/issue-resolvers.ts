@@ -57,8 +57,8 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       lastEditedAt: edits.map(([, at]) => dateOf(at)).at(-1),
       userContentEdits: list(edits.map(([login, at]) => ({ editor: actor(login), editedAt: dateOf(at) }))),
       comments: list(
-        comments.map(([login, body, at = 5, fields]) => ({
-          ...{ body, bodyHTML: '', createdAt: dateOf(at), isMinimized: false },
+        comments.map(([login, body, at = 5, fields], index) => ({
+          ...{ id: `IC_${number}_${index}`, body, bodyHTML: '', createdAt: dateOf(at), isMinimized: false },
           ...{ ...authored(login), ...fields },
         })),
       ),
@@ -72,5 +72,21 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
   const collaborators = ({ login }: { login: string }) => ({
     edges: login in model.permissions ? [{ permission: model.permissions[login]?.toUpperCase() }] : [],
   });
-  return { repository: { hasIssuesEnabled: true, issue: find, collaborators }, root: { search } };
+  /** Adds a comment to the issue with this id, or edits the comment with it. Undefined for the id of anything else. */
+  const write = (id = '', body = ''): object | undefined => {
+    const [, number, index] = /^IC?_(\d+)(?:_(\d+))?$/.exec(id) ?? [];
+    const found = model.issues.find((one) => one.number === Number(number));
+    if (found === undefined) return undefined;
+    const edited = found.comments?.[Number(index)];
+    if (edited === undefined) found.comments = [...(found.comments ?? []), [viewer, body, model.now]];
+    else Object.assign(edited, { 1: body, 3: { ...edited[3], lastEditedAt: model.now } });
+    return {};
+  };
+  // GitHub reports no permission of an app.
+  const viewerPermission = viewer.endsWith('[bot]') ? null : (model.permissions[viewer] ?? 'write').toUpperCase();
+  return {
+    repository: { hasIssuesEnabled: true, issue: find, collaborators, viewerPermission },
+    root: { search },
+    write,
+  };
 }

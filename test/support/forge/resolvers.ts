@@ -176,10 +176,11 @@ export function rootOf(model: GitHubModel): object {
     }),
     updatePullRequest: ({ input }: Input) => Object.assign(pullWithId(input.pullRequestId) ?? {}, { body: input.body }),
     closePullRequest: ({ input }: Input) => ({ closed: model.close(pullWithId(input.pullRequestId)) }),
-    addComment: (args: Input) => add(pullWithId(args.input.subjectId)?.comments, args),
+    addComment: (args: Input) =>
+      issues.write(args.input.subjectId, args.input.body) ?? add(pullWithId(args.input.subjectId)?.comments, args),
     addPullRequestReviewThreadReply: (args: Input) =>
       add(threads.find(({ id }) => id === args.input.pullRequestReviewThreadId)?.comments, args),
-    updateIssueComment: update,
+    updateIssueComment: (args: Input) => issues.write(args.input.id, args.input.body) ?? update(args),
     updatePullRequestReviewComment: update,
   };
   return new Proxy(known, {
