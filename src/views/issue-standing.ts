@@ -20,7 +20,9 @@ export function describeStanding(standing: Exclude<IssueStanding, { state: 'read
   return `is done in the ${state === 'delivered' ? 'merged' : 'open'} pull request ${pullRequest}`;
 }
 
-function describeWait({ fate, run }: PastTry): string {
+function describeWait({ fate, isUnreadable, run }: PastTry): string {
+  if (isUnreadable) return 'has a record on GitHub that is damaged, or needs a newer release of raft-manager';
+  if (fate === 'undelivered' && run === undefined) return 'was done in another clone, which has not delivered it';
   if (fate === 'undelivered')
     return `is done in run ${run?.id}, which has not landed (to see why: raft-manager runs show ${run?.id})`;
   if (fate === 'rejected') return 'had its pull request closed without a comment';

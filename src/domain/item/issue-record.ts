@@ -140,7 +140,7 @@ function findFate(issueTry: IssueTry, facts: IssueFacts): Fate {
   if (outcome !== 'fixed') return outcome;
   if (goneFrom !== undefined || findPull(issueTry.pendingRevert ?? {}, facts)?.state === 'MERGED') return 'reverted';
   if (landedOn !== undefined || isMerged) return 'delivered';
-  if (pullRequest === undefined) return run?.state === 'finished' ? 'undelivered' : 'unfinished';
+  if (pullRequest === undefined) return (run?.state ?? 'finished') === 'finished' ? 'undelivered' : 'unfinished';
   const fates = { CLOSED: 'rejected', MERGED: 'delivered', OPEN: 'in-review' } as const;
   return fates[findPull(issueTry, facts)?.state ?? 'OPEN'];
 }
@@ -158,7 +158,7 @@ const ISSUE_NAME = /(?:\b(?:item|context)-|(?<!\w)#)(\d{1,9})\b/g;
 /** The sources of the issues that a try has named in its question, or as what a failed item needs. */
 export function listAwaitedIssues({ account, needs = [], of = '', outcome, source }: IssueTry): readonly string[] {
   if (outcome !== 'asked' && outcome !== 'given-up') return [];
-  const names = [of, ...(outcome === 'asked' ? [account] : needs)].join('\n');
+  const names = [of, outcome === 'asked' ? account : '', ...needs].join('\n');
   const sources = [...names.matchAll(ISSUE_NAME)].map(([, number = '']) => source.replace(/\d+$/, number));
   return [...new Set(sources)].filter((other) => other !== source);
 }

@@ -12,14 +12,16 @@ import type { ItemJson } from './item.ts';
 import { itemState } from './item-state.ts';
 import { findProposedCommit } from './pulls.ts';
 
+export const ISSUE_OUTCOMES = ['asked', 'fixed', 'given-up', 'needless', 'reverted', 'unfinished'] as const;
+
 /** How a try has ended. `needless`: it needed no work. `unfinished`: the run has come to no conclusion. */
-export type IssueOutcome = 'asked' | 'fixed' | 'given-up' | 'needless' | 'reverted' | 'unfinished';
+export type IssueOutcome = (typeof ISSUE_OUTCOMES)[number];
 
 export interface IssueTry {
   /** The issue, as `OWNER/NAME#NUMBER`, or the name that `listIssueTries` was given for a ticket. */
   readonly source: string;
   readonly outcome: IssueOutcome;
-  /** The run that has made it. Absent if only a planner has seen the issue, or only a pull request tells of the run. */
+  /** The run that has made it. Absent if only a planner has seen the issue, or only GitHub tells of the run. */
   readonly run?: Pick<RunJson, 'id' | 'state'>;
   /** Whether the run may still work on it. */
   readonly isHeld?: boolean;
@@ -30,13 +32,13 @@ export interface IssueTry {
   /** When it started: wall clock in ms. The tries of one run have the same start. */
   readonly startedAt: number;
   readonly endedAt: number;
-  /** What its planner has read of the issue. Absent unless `plan` has read it in this clone. */
+  /** What its planner has read of the issue. Absent if neither this clone nor a record on GitHub says so. */
   readonly seen?: IssueMark | undefined;
   /** The question, the reason or the tester's evidence. */
   readonly account: string;
   /** The id of the item that it repeats or waits for. */
   readonly of?: string | undefined;
-  /** The ids of the items that it needs, if it was given up because they were taken out. */
+  /** The ids of the items that it needs, if it was given up because they were taken out. From a record: all that it waits for. */
   readonly needs?: readonly string[];
   /** Its change, oldest first, also if that was taken out. */
   readonly commits: readonly string[];
@@ -50,6 +52,8 @@ export interface IssueTry {
   readonly goneFrom?: string | undefined;
   /** Present if its change has a revert that has not reached it. */
   readonly pendingRevert?: PendingRevert | undefined;
+  /** Present if its record on GitHub is damaged or has a later format, so that its outcome is only assumed. */
+  readonly isUnreadable?: true;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Decides which texts of an issue may reach an agent. Pure. */
 
+import { findRecordComments } from '../issues/own-comments.ts';
 import { type Authored, loginOf, type Permissions } from './github-access.ts';
 import { type Issue, type IssueComment, type IssueEvent, nodesOf, PAGE_SIZE } from './github-issues.ts';
 
@@ -77,9 +78,10 @@ export function whyUntrusted(issue: Issue, rules: TrustRules): string | undefine
   return `was opened by ${issue.author?.login ?? 'a deleted user'}, ${author}${rest}`;
 }
 
-/** The comments that a reader of an issue sees. */
-export function listShownComments({ comments }: Issue): readonly IssueComment[] {
-  return nodesOf(comments).filter(({ isMinimized }) => !isMinimized);
+/** The comments that a reader of an issue sees, without ours. */
+export function listShownComments(issue: Issue): readonly IssueComment[] {
+  const own = findRecordComments(issue);
+  return nodesOf(issue.comments).filter((comment) => !comment.isMinimized && !own.has(comment));
 }
 
 /** The shown comments of people with write access, and those of the reporter that a label covers. */
