@@ -56,11 +56,14 @@ export function mergeText({ mergeability, state }: FollowStatus): string | undef
 
 /** `followed; checks: 3 passed; comments: 1 addressed`. It has no text by others. */
 export function followSummary(status: FollowStatus): string {
+  return `${followStateText(status)}; ${pullSummary(status)}`;
+}
+
+/** `checks: 3 passed; comments: 1 addressed`, after what keeps the pull request from being merged. */
+export function pullSummary(status: FollowStatus): string {
   const comments = itemCountsText(status.comments);
   const checks = `checks: ${itemCountsText(status.checks) || 'none yet'}`;
-  return [followStateText(status), mergeText(status), checks, comments && `comments: ${comments}`]
-    .filter((part) => part)
-    .join('; ');
+  return [mergeText(status), checks, comments && `comments: ${comments}`].filter((part) => part).join('; ');
 }
 
 /** Whether nothing is under way, so that the status is worth a notification. */

@@ -22,7 +22,7 @@ export interface UserDecisions {
 }
 
 /** The limits that the start of a run records. Only a new run takes those of its roster. */
-function limitsAtStart(run: PlannedRun, budget: UsageLimits): UsageLimits {
+export function limitsAtStart(run: PlannedRun, budget: UsageLimits): UsageLimits {
   const { hardBudget, resumedIn, settings, storedLimits } = run;
   const changed = { ...present({ hardBudget }), ...limitsOf(budget) };
   if (storedLimits !== undefined) return hardByDefault(changed, storedLimits);

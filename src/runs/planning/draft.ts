@@ -6,7 +6,6 @@ import { hasCode, SwarmError } from '#base/errors/errors.ts';
 import { DEFAULT_INSTANCES } from '#base/limits/local.ts';
 import { realPathOf } from '#base/shell/files.ts';
 import { DEFAULT_PLAN_FILE } from '#base/state/state-layout.ts';
-import { whenAborted } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import { listText } from '#base/values/text.ts';
@@ -30,14 +29,7 @@ import { wholeGoal } from '#domain/goal/specification.ts';
 import { TOP_DIRECTORY } from '#domain/task/directory.ts';
 import type { SandboxMode } from '#domain/task/sandbox.ts';
 import type { Usage } from '#domain/task/usage.ts';
-import {
-  PLANNING_RULES,
-  planningMessage,
-  repliesMessage,
-  type TaskLimits,
-  TEXT_FORMAT,
-  type UserReply,
-} from '#prompts/planner.ts';
+import { PLANNING_RULES, planningMessage, repliesMessage, type TaskLimits, TEXT_FORMAT } from '#prompts/planner.ts';
 import { joinedSwarmOf } from '#swarm/data-dir/discovery.ts';
 import { loadRoster } from '#swarm/data-dir/roster.ts';
 import { listPlannedItems, withItemNames } from '#views/item-names.ts';
@@ -64,6 +56,7 @@ import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { directoryOf } from '../submit/task-directories.ts';
 import { goalSchema, readGoalAnswer } from './answer.ts';
+import { askUser } from './ask-user.ts';
 import { chooseClient, choosePlanner, type PlannerSource, plannerNotices, REQUESTED } from './choose-planner.ts';
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
@@ -74,12 +67,13 @@ import { readBacklog, withIssues, withoutPlan } from './issues.ts';
 import { planChecks } from './plan-checks.ts';
 import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from './plan-file.ts';
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
-import { plannerBudget } from './planner-budget.ts';
+import { checkBudgetLeft, plannerBudget } from './planner-budget.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
 import { findPlanningBase } from './planning-base.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
 import { requireChecks } from './required-checks.ts';
 import { checkedText, composeObjective, type Objective, withReplies, withRevision } from './specification.ts';
+import { needsStrict } from './strangers.ts';
 import { taskLimits, withAllowedLimits } from './task-limits.ts';
 import { withTesterAreas } from './tester-areas.ts';
 import type { TicketFile } from './ticket-ids.ts';
@@ -96,6 +90,8 @@ interface Planning extends GoalRequest, Context {
   readonly backlog: Backlog | undefined;
   /** The commit to plan on instead of `HEAD`. */
   readonly fetched: string | undefined;
+  /** What `beforePlanning` has used of the budget. */
+  readonly spent?: Usage;
   readonly signal: AbortSignal;
   onEvent(event: PlanningEvent): void;
 }
@@ -122,27 +118,17 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     const fetched = await findPlanningBase(request, projectKeys, { cwd, warn });
     const prPerItem =
       wantsPullRequest(request, projectKeys) === true && (request.prPerItem ?? projectKeys.prPerItem ?? false);
-    backlog = await readBacklog(
-      { ...pickFields(['trustLabel'], projectKeys), ...request, prPerItem },
-      { ...context, projectKeys, warn },
-    );
-    if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
-    return await plan({
+    const selection = { ...pickFields(['trustLabel'], projectKeys), ...request, prPerItem };
+    const planning: Planning = {
       ...(file?.writtenKeys.verify === '' && { verify: '' }),
       ...request,
-      ...present({ sandbox: backlog?.sandbox }),
-      backlog,
-      cwd,
-      environment,
-      fetched,
-      identity,
-      project,
-      projectKeys,
-      out,
-      signal,
-      onEvent,
-      warn,
-    });
+      ...{ backlog, cwd, environment, fetched, identity, project, projectKeys, out, signal, onEvent, warn },
+    };
+    const spent = await request.beforePlanning?.(() => draftSettings({ ...planning, ...selection }), signal);
+    checkBudgetLeft({ ...planning, spent });
+    backlog = await readBacklog(selection, { ...context, projectKeys, warn });
+    if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
+    return await plan({ ...planning, ...present({ sandbox: backlog?.sandbox, spent }), backlog });
   } catch (error) {
     if (signal.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
     throw error;
@@ -173,28 +159,17 @@ function checkCommandsKept(request: GoalRequest, projectKeys: ProjectKeys): void
 }
 
 async function plan(planning: Planning): Promise<GoalPlan> {
-  const { cwd, fetched, into, out, projectKeys, revise, signal, warn, worktrees } = planning;
+  const { out, revise, signal, warn } = planning;
   if (revise !== undefined) checkedText(revise.text, 'revision');
   // Warnings have positions in the revised text.
   const current = revise && (await readPlan(revise.plan, out, { ...planning, warn: () => undefined }));
   const tickets = await readOpenTickets(planning);
   const objective = current ?? composeObjective(planning, { file: tickets?.text, issues: planning.backlog?.text });
-  const { base, notes, repository, root } = await checkRepository(cwd, {
-    fetched,
-    goalFile: planning.from,
-    taskFile: out,
-    worktrees,
-  });
-  if (into !== undefined) await checkBranchName({ repository }, into);
-  const edited = current && parseTaskFile(out, current.text, { project: projectKeys });
-  const { directory: named } = edited?.defaults ?? projectKeys;
-  const started = named ?? (repository === realPathOf(cwd) ? undefined : directoryOf(cwd));
-  const directory = started === TOP_DIRECTORY ? undefined : started;
-  const error = directory && (await checkDirectory({ repository }, { commit: base, directory }));
-  if (error) throw new SwarmError('BAD_INPUT', `cannot plan in ${directory}: ${error.cause}`);
-  const client = await chooseClient(planning, current);
-  const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
-  const start = current ?? (await newDraft(planning, { ...objective, agent, client, directory, repository }));
+  const { agent, base, client, directory, notes, repository, root, start } = await prepare(
+    planning,
+    objective,
+    current,
+  );
   // Read first, so that the planner's prompt does not depend on how fast a trial of `onSettings` is.
   const verifyMs = await lastVerifyTime({ repository }, { directory, verify: verifyOf(start) });
   if (current === undefined) {
@@ -219,6 +194,35 @@ async function plan(planning: Planning): Promise<GoalPlan> {
   const drafted = await readPlan({ ...draft, text }, out, planning);
   tickets?.record(drafted);
   return drafted;
+}
+
+/** Checks the repository, and chooses the planner and the plan that it starts from: `current`, or else a new one. */
+async function prepare(planning: Planning, objective: Objective, current?: GoalPlan) {
+  const { cwd, fetched, into, out, projectKeys, worktrees } = planning;
+  const { base, notes, repository, root } = await checkRepository(cwd, {
+    fetched,
+    goalFile: planning.from,
+    taskFile: out,
+    worktrees,
+  });
+  if (into !== undefined) await checkBranchName({ repository }, into);
+  const edited = current && parseTaskFile(out, current.text, { project: projectKeys });
+  const { directory: named } = edited?.defaults ?? projectKeys;
+  const started = named ?? (repository === realPathOf(cwd) ? undefined : directoryOf(cwd));
+  const directory = started === TOP_DIRECTORY ? undefined : started;
+  const error = directory && (await checkDirectory({ repository }, { commit: base, directory }));
+  if (error) throw new SwarmError('BAD_INPUT', `cannot plan in ${directory}: ${error.cause}`);
+  const client = await chooseClient(planning, current);
+  const agent = await choosePlanner(planning, { client, current, directory, edited, repository });
+  const start = current ?? (await newDraft(planning, { ...objective, agent, client, directory, repository }));
+  return { agent, base, client, directory, notes, repository, root, start };
+}
+
+/** A draft with the settings of a plan whose issues are not read yet. A stranger may have written one. */
+async function draftSettings(planning: Planning): Promise<PlanDraft> {
+  const strict = needsStrict(planning) && ({ sandbox: 'strict' } as const);
+  const { start } = await prepare({ ...planning, ...strict, warn: () => undefined }, { goal: 'Repair pull requests.' });
+  return { ...start, text: withTasks(start.text, [SAMPLE], planning.model).text };
 }
 
 function verifyOf({ choices }: PlanDraft): string | undefined {
@@ -455,19 +459,6 @@ async function offerAgents(
     warn(`the planner cannot assign ${listText(offer.omitted, 5)}, because ${limit}; you can add \`agent\` to a task`);
   }
   return { ...offer, agents };
-}
-
-/**
- * Passes the planner's questions to `ask`, and pairs them with the answers. Stops waiting when `signal` is aborted.
- *
- * @throws SwarmError BAD_INPUT if `ask` returns anything but strings.
- */
-async function askUser({ ask, signal }: Planning, questions: readonly string[]): Promise<readonly UserReply[]> {
-  const answers = await Promise.race([ask?.(questions), whenAborted(signal)]);
-  signal.throwIfAborted();
-  if (!Array.isArray(answers) || answers.some((answer) => typeof answer !== 'string'))
-    throw new SwarmError('BAD_INPUT', '`ask` must resolve to a list of strings, one for each question');
-  return questions.map((question, at) => ({ question, answer: answers[at]?.trim() ?? '' }));
 }
 
 /** Parses the text of a plan, or returns its errors. They have no positions, because no one has seen the text. */

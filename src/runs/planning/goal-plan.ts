@@ -71,6 +71,13 @@ export interface GoalRequest extends PlanningKeys {
    */
   onClaim?(release: () => void): void;
   /**
+   * Called before the issues or tickets are read, to begin a night. `draftSettings` returns a draft with the settings of the
+   * plan and one placeholder task. Returns what it has used of the budget.
+   */
+  readonly beforePlanning?:
+    | ((draftSettings: () => Promise<PlanDraft>, signal: AbortSignal) => Promise<Usage>)
+    | undefined;
+  /**
    * Called before the planner of a new plan, with a draft that has all its settings and one placeholder task. An error
    * ends the planning.
    */

@@ -1,11 +1,12 @@
 /** Applies the budget of a run to the planner that precedes it. */
 
+import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent } from '#definitions/task-file/run-goal.ts';
-import { hardByDefault, NO_USAGE } from '#domain/task/usage.ts';
+import { addUsage, exhaustion, hardByDefault, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
 import { checkMeasurable } from '../prepare/measurable-budget.ts';
 import { unclaimedPlanning } from '../prepare/planning-cost.ts';
@@ -14,7 +15,20 @@ import type { GoalRequest } from './goal-plan.ts';
 import type { PlannerBudget } from './planner.ts';
 
 type Planning = Pick<GoalRequest, 'runOptions'> &
-  Pick<RunContext, 'environment' | 'project' | 'warn'> & { readonly projectKeys: ProjectKeys };
+  Pick<RunContext, 'environment' | 'project' | 'warn'> & {
+    readonly projectKeys: ProjectKeys;
+    /** What the night has used before planning. */
+    readonly spent?: Usage | undefined;
+  };
+
+/** @throws SwarmError BAD_INPUT with `details.isEmpty` if the night has used up its budget before planning. */
+export function checkBudgetLeft({ projectKeys, runOptions, spent = NO_USAGE }: Planning): void {
+  const { budgetTokens, budgetUsd } = { ...projectKeys, ...runOptions };
+  const reached = exhaustion(spent, present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd }));
+  if (reached === undefined) return;
+  const message = `nothing is planned, because repairs of pull requests have used the budget: ${reached}; raise it, or wait for the next night`;
+  throw new SwarmError('BAD_INPUT', message, { isEmpty: true });
+}
 
 /**
  * The hard budget that the options or the plan's settings give the run; undefined without one. Earlier planning for the
@@ -38,5 +52,6 @@ export function plannerBudget(
   const tester = executor === undefined ? { ...coder, ...present({ model }) } : { executor, model };
   checkMeasurable([planner, coder, tester], limits, environment);
   if (!limits.hardBudget) return undefined;
-  return { limits, used: unclaimedPlanning(planning, settings.defaults.goal)?.usage ?? NO_USAGE };
+  const earlier = unclaimedPlanning(planning, settings.defaults.goal)?.usage ?? NO_USAGE;
+  return { limits, used: addUsage(earlier, planning.spent ?? NO_USAGE) };
 }

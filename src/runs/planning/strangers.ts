@@ -16,7 +16,8 @@ type Planning = GoalRequest & Pick<RunContext, 'cwd' | 'environment'> & { readon
 
 const MAX_NAMED_ISSUES = 5;
 
-function needsStrict({ projectKeys, sandbox = projectKeys.sandbox, trustLabel }: Planning): boolean {
+/** Whether the text of strangers may reach the agents, and the user has chosen no sandbox. */
+export function needsStrict({ projectKeys, sandbox = projectKeys.sandbox, trustLabel }: Planning): boolean {
   return trustLabel === true && sandbox === undefined;
 }
 

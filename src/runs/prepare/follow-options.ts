@@ -6,6 +6,7 @@ import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
+import { hasItems, type RunGoal } from '#domain/goal/goal.ts';
 import type { RunSettings } from '../record/settings.ts';
 import type { WorktreeOptions } from '../submit/worktree-plan.ts';
 
@@ -43,15 +44,18 @@ export function withFollow(stored: RunSettings, options: Pick<WorktreeOptions, '
   return { ...settings, follow: true };
 }
 
-/** Whether a run has `prPerItem` and continues no other, so that it begins by updating the pull requests of earlier nights. */
+/** Whether a run delivers a backlog as pull requests on GitHub, and continues no other run. */
 export function isNewNight({
+  goal,
   resumedIn,
-  settings,
+  settings: { messagesFrom, worktrees },
 }: {
+  readonly goal?: RunGoal;
   readonly resumedIn?: string;
   readonly settings: RunSettings;
 }): boolean {
-  return settings.worktrees?.prPerItem === true && resumedIn === undefined && settings.messagesFrom === undefined;
+  const isOnGitHub = worktrees?.pullRequest !== undefined && worktrees.pullRequest.forge !== 'gitlab';
+  return isOnGitHub && hasItems(goal) && resumedIn === undefined && messagesFrom === undefined;
 }
 
 function checkFollowable(worktrees: RunSettings['worktrees']): void {

@@ -12,9 +12,10 @@ import { openTasks, type PlanSource } from '#definitions/task-file/source.ts';
 import { checkCapabilities, checkVariables, checkWork } from '#definitions/task-file/task-file.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
 import type { RunGoal } from '#domain/goal/goal.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import type { Succession } from '#domain/run/succession.ts';
 import type { ReviewSpec } from '#domain/task/evidence.ts';
-import type { UsageLimits } from '#domain/task/usage.ts';
+import type { Usage, UsageLimits } from '#domain/task/usage.ts';
 import { chooseRetention } from '#swarm/data-dir/etcd-retention.ts';
 import { loadNodeAgents } from '#swarm/data-dir/node-agents.ts';
 import type { Roster } from '#swarm/data-dir/roster.ts';
@@ -46,6 +47,14 @@ export interface PlanOptions extends BootstrapOptions, TrialOptions, WorktreeOpt
   readonly verifyJobs?: number;
   /** The review that applies unless the options, the task file or a task set `review`. */
   readonly defaultReview?: ReviewSpec;
+}
+
+/** What a night has done before its new work. */
+export interface NightStart {
+  /** The pull requests of earlier nights that are still open. */
+  readonly pulls: readonly FollowStatus[];
+  /** What their repairs have used of tonight's budget. */
+  readonly usage: Usage;
 }
 
 /** A run that is ready to be hosted. Plain data, so that it can be passed to a detached host. */
@@ -87,6 +96,8 @@ export interface PlannedRun {
   readonly storedLimits?: UsageLimits;
   /** Where the file sends notifications. */
   readonly notify?: string;
+  /** Present if `plan` has begun the night before it planned this run. */
+  readonly night?: NightStart;
   /** The value of `--compact-etcd`. */
   readonly retentionMs?: Millis;
 }

@@ -5,12 +5,12 @@ import { ifCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { removeLog } from '#compose/log.ts';
 import { detachFollower } from '#runs/follow/detach.ts';
+import { hostNight } from '#runs/follow/night.ts';
 import type { FollowOptions } from '#runs/follow/start.ts';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import { tryPlan } from '#runs/host/plan-trial.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
-import { isNewNight } from '#runs/prepare/follow-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
 import type { RunContext } from '#runs/record/context.ts';
@@ -101,9 +101,9 @@ export class Hosting {
         };
         resolveId(event.runId);
       };
-      const updating = isNewNight(run) ? this.#updateEarlierPulls() : undefined;
-      const execution: Promise<void> = executeRun(run, options, { ...this.#host(onEvent), trial }, this.context)
-        .finally(() => updating)
+      const host = { ...this.#host(onEvent), trial };
+      const execute = (budget: RunOptions['budget']) => executeRun(run, { ...options, budget }, host, this.context);
+      const execution: Promise<void> = hostNight(run, { ...host, budget: options.budget, execute }, this.context)
         .then(async ({ page, run: { id, key }, toFollow }) => {
           if (page !== undefined) this.context.warn(`${page.file} is not updated while a program hosts the run`);
           resolveId(id);
@@ -113,14 +113,6 @@ export class Hosting {
         .finally(() => this.#executions.delete(execution));
       this.#executions.add(execution);
     });
-  }
-
-  async #updateEarlierPulls(): Promise<void> {
-    const { updateEarlierPulls } = await import('#runs/follow/update-pulls.ts');
-    await updateEarlierPulls(
-      this.context,
-      this.#host((event) => this.#warnAbout(event)),
-    );
   }
 
   /** Starts to follow the pull request of a run, unless it is followed already. Returns the key of the run that has its record. */

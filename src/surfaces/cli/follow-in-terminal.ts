@@ -3,27 +3,12 @@
 import { plain } from '#base/shell/plain-text.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
 import type { FollowHost } from '#runs/follow/start.ts';
-import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
 import { followSummary } from '#views/follow.ts';
-import { EXIT, Interrupts, warn } from './exit.ts';
+import { EXIT, Interrupts } from './exit.ts';
 import { printLine } from './reach.ts';
 import { LogFilter } from './view/log-filter.ts';
 import { openRunDisplay, type RunDisplay } from './view/run-display.ts';
-
-/** Updates the pull requests of earlier nights that conflict, and reports that on standard error. */
-export async function updateInTerminal(
-  context: RunContext,
-  signal: AbortSignal,
-  show?: (event: RunEvent) => void,
-): Promise<void> {
-  const { updateEarlierPulls } = await import('#runs/follow/update-pulls.ts');
-  const onEvent = (event: RunEvent): void => {
-    if (event.type === 'warning') warn(event.text);
-    if (event.type === 'verify-output' && !event.isCheck) process.stderr.write(`${plain(event.text.trim())}\n`);
-  };
-  await updateEarlierPulls(context, { onEvent: show ?? onEvent, signal });
-}
 
 /** Calls `follow` with this process as the host, and prints a line for each change. Exit code 1 unless it was merged. */
 export async function followInTerminal(

@@ -6,6 +6,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
+import { hostNight, type NightReport } from '#runs/follow/night.ts';
 import { detachRun } from '#runs/host/detach.ts';
 import type { HostedTrial } from '#runs/host/detached-trial.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
@@ -14,7 +15,6 @@ import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import type { UserDecisions } from '#runs/host/start.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/prepare/agent-files.ts';
-import { isNewNight } from '#runs/prepare/follow-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
 import { readItemSubjects } from '#runs/read/closing-message.ts';
@@ -24,12 +24,12 @@ import type { RunEvent } from '#runs/record/events.ts';
 import { writeWhole } from '#swarm/data-dir/files.ts';
 import { listPlannedItems } from '#views/item-names.ts';
 import { EXIT, Interrupts, reportInterrupt, warn } from './exit.ts';
-import { followInTerminal, updateInTerminal } from './follow-in-terminal.ts';
+import { followInTerminal } from './follow-in-terminal.ts';
 import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
 import { clusterStatusOf, printLine, printResult, screenOptions } from './reach.ts';
 import { checkReportFile } from './run-flags.ts';
-import { followEndLines } from './view/follow.ts';
+import { earlierPullLines, followEndLines } from './view/follow.ts';
 import { logFilter } from './view/log-filter.ts';
 import { openRunDisplay } from './view/run-display.ts';
 import { reportLines } from './view/run-report.ts';
@@ -80,7 +80,16 @@ export async function startShownRun(
   const options = runOptionsOf(flags, review);
   if (!flags.detach) {
     const report = await hostInTerminal(run, invocation, (host) =>
-      executeRun(run, options, { ...host, trial }, context),
+      hostNight(
+        run,
+        {
+          ...host,
+          budget: options.budget,
+          trial,
+          execute: (budget) => executeRun(run, { ...options, budget }, { ...host, trial }, context),
+        },
+        context,
+      ),
     );
     return report.toFollow && followAfter(report, invocation);
   }
@@ -120,7 +129,7 @@ async function followAfter(report: RunReport, { context, flags }: Invocation): P
 export async function hostInTerminal(
   run: PlannedRun,
   invocation: Invocation,
-  execute: (host: RunHost) => Promise<RunReport>,
+  execute: (host: RunHost) => Promise<NightReport>,
 ): Promise<RunReport> {
   let swarm: SwarmFolder | undefined;
   let runId = run.name;
@@ -147,13 +156,7 @@ export async function hostInTerminal(
     display.onEvent(event);
   };
   try {
-    // Beside the run, whose start a detached caller waits for.
-    const updating = isNewNight(run)
-      ? updateInTerminal(invocation.context, interrupts.signal, display.onEvent)
-      : undefined;
-    const report = await execute({ signal: interrupts.signal, haltSignal: halt.signal, onEvent }).finally(
-      () => updating,
-    );
+    const report = await execute({ signal: interrupts.signal, haltSignal: halt.signal, onEvent });
     await printReport(report, invocation);
     if (!hasSucceeded(report)) process.exitCode = EXIT.failed;
     return report;
@@ -163,7 +166,7 @@ export async function hostInTerminal(
   }
 }
 
-async function printReport(report: RunReport, { context, flags }: Invocation): Promise<void> {
+async function printReport(report: NightReport, { context, flags }: Invocation): Promise<void> {
   const { file, id } = report.run;
   const options = {
     command: ownCommand(),
@@ -173,7 +176,11 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
     ...screenOptions(flags),
   };
   if (!(flags.json && report.toFollow))
-    printResult(flags, reportJson(report), () => ['', ...reportLines(report, options)]);
+    printResult(flags, reportJson(report), () => [
+      ...earlierPullLines(report.earlierPulls),
+      '',
+      ...reportLines(report, options),
+    ]);
   if (report.page === undefined) return;
   const { file: reportFile, openFilter } = report.page;
   const { runPage } = await import('./view/run-page.ts');

@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
+import type { UsageLimits } from '#domain/task/usage.ts';
 import { detachFollower, type FollowJob, followDetached } from '#runs/follow/detach.ts';
+import { hostNight } from '#runs/follow/night.ts';
 import { afterFollowing } from '#runs/follow/start.ts';
 import { hostDetached, type RunJob, UNATTENDED } from '#runs/host/detach.ts';
 import { type HostRequest, reportFailure } from '#runs/host/detached-process.ts';
@@ -35,9 +37,12 @@ export function defineRunHost(command: Command): void {
       for (const line of followEndLines(record, status, ownCommand())) printLine(line);
       return;
     }
-    const { run, toFollow } = await hostInTerminal(job.run, { context, flags: { verbose: true } }, (host) =>
-      hostDetached(job, { ...host, trial: job.trial }, context),
-    );
+    const { run, toFollow } = await hostInTerminal(job.run, { context, flags: { verbose: true } }, (host) => {
+      const execute = (budget: UsageLimits) =>
+        hostDetached({ ...job, options: { ...job.options, budget } }, { ...host, trial: job.trial }, context);
+      const night = { ...host, budget: job.options.budget, execute, isDetached: true, trial: job.trial };
+      return hostNight(job.run, night, context);
+    });
     // In a new process, because the directory of the run is removed, and with it the file of this one's output.
     if (toFollow !== undefined) await detachFollower(await new Project(context).run(run.key), toFollow);
   });

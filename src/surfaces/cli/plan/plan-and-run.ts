@@ -1,6 +1,6 @@
 /** The steps of `plan --run`: rehearse, plan, show or ask, try the base, and start. */
 
-import { hasCode, SwarmError } from '#base/errors/errors.ts';
+import { hasCode } from '#base/errors/errors.ts';
 import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { readTaskText } from '#definitions/task-file/task-file.ts';
@@ -10,7 +10,7 @@ import { deliveryWarnings } from '#runs/planning/delivery.ts';
 import type { GoalPlan, GoalRequest, PlanDraft } from '#runs/planning/goal-plan.ts';
 import { readPlan } from '#runs/planning/read-plan.ts';
 import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
-import type { PlannedRun } from '#runs/prepare/plan.ts';
+import type { NightStart, PlannedRun } from '#runs/prepare/plan.ts';
 import { planRun } from '#runs/prepare/plan.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { EXIT, reportInterrupt, warn } from '../exit.ts';
@@ -24,6 +24,7 @@ import { draft } from './draft-in-terminal.ts';
 import { editFile } from './editor.ts';
 import { type Invocation, type PlanFlags, runOptionsOf, savedLine } from './plan-flags.ts';
 import type { PlanOutput } from './plan-output.ts';
+import { rehearse } from './rehearse.ts';
 import { runSettings } from './run-overview.ts';
 import { trialOptionsOf, tryInTerminal } from './trial-in-terminal.ts';
 
@@ -31,8 +32,15 @@ interface RunnablePlan extends CheckedPlan {
   readonly run: PlannedRun;
 }
 
-/** Plans `request` into `file`, and runs that. Exits with 1 if the user interrupts or quits before the start. */
-export async function planAndRun(request: GoalRequest, file: PlanOutput): Promise<void> {
+/**
+ * Plans `request` into `file`, and runs that. Exits with 1 if the user interrupts or quits before the start.
+ * `nightStart` returns what the request's `beforePlanning` has done.
+ */
+export async function planAndRun(
+  request: GoalRequest,
+  file: PlanOutput,
+  nightStart: () => NightStart | undefined,
+): Promise<void> {
   const deferred: string[] = [];
   let trial: HostedTrial | undefined;
   const planning = new AbortController();
@@ -57,34 +65,9 @@ export async function planAndRun(request: GoalRequest, file: PlanOutput): Promis
       return reportInterrupt(error);
     });
     if (tried === undefined) process.exitCode = EXIT.failed;
-    else await startShownRun(tried.run, file.invocation, tried);
+    else await startShownRun({ ...tried.run, ...present({ night: nightStart() }) }, file.invocation, tried);
   } finally {
     await trial?.stop();
-  }
-}
-
-/**
- * Validates the run with the settings of the plan and a placeholder task, so that it cannot be refused for them after the
- * planner has been paid.
- */
-async function rehearse(
-  { base, text }: PlanDraft,
-  { context, flags }: Invocation,
-  onWarning: (text: string) => void,
-): Promise<PlannedRun> {
-  try {
-    // The overview has what `inform` would say.
-    const quiet: RunContext = { ...context, inform: () => undefined, warn: onWarning };
-    return await planRun(
-      { name: flags.out, text },
-      { ...runOptionsOf(flags), plannedBase: base, isRehearsal: true },
-      quiet,
-    );
-  } catch (error) {
-    if (!hasCode(error, 'BAD_INPUT') || !Array.isArray(error.details.problems)) throw error;
-    // Positions in a text that no one has seen would mean nothing.
-    const messages = error.details.problems.map(({ message }: { readonly message: string }) => message);
-    throw new SwarmError('BAD_INPUT', `a plan cannot run with these options: ${messages.join('\n')}`);
   }
 }
 

@@ -10,18 +10,19 @@ import { loadProjectFile } from '#runs/config/project-file.ts';
 import { defaultTarget } from '#runs/planning/delivery.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
-import { planRun } from '#runs/prepare/plan.ts';
+import { type NightStart, planRun } from '#runs/prepare/plan.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { noItemsError } from '#runs/submit/worktree-plan.ts';
 import { checkHardBudget } from '#swarm/hosting/bootstrap.ts';
-import { Interrupts, reportInterrupt } from '../exit.ts';
-import { updateInTerminal } from '../follow-in-terminal.ts';
+import { reportInterrupt } from '../exit.ts';
 import { askToTrustProject } from '../project-trust.ts';
-import { printResult, tableOptions } from '../reach.ts';
+import { printLine, printResult, tableOptions } from '../reach.ts';
 import { offlineContext, runContext } from '../run-context.ts';
 import { checkReportFile } from '../run-flags.ts';
+import { earlierPullLines } from '../view/follow.ts';
 import { planLines, roleSettings, type Setting, targetSetting, usageSettings } from '../view/plan.ts';
 import { draft } from './draft-in-terminal.ts';
+import { nightBeforePlanning } from './night-in-terminal.ts';
 import { planAndRun } from './plan-and-run.ts';
 import { hasTerminal, type Invocation, type PlanFlags, runOptionsOf, savedLine } from './plan-flags.ts';
 import { PlanOutput } from './plan-output.ts';
@@ -42,30 +43,27 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   const pr = wantsPullRequest(given) ?? (given.into === false ? false : undefined);
   const request = present({ goal, from, issue, label, limit, pr, prPerItem, trustLabel, withBase, ...keys });
   const claims: (() => void)[] = [];
+  let night: NightStart | undefined;
+  const beforePlanning = await nightBeforePlanning(file.invocation, (begun) => {
+    night = begun;
+  });
+  const planning: GoalRequest = { ...request, beforePlanning, onClaim: (release) => claims.push(release) };
   try {
-    await (given.run ? planAndRun : planAndSave)({ ...request, onClaim: (release) => claims.push(release) }, file);
+    await (given.run ? planAndRun(planning, file, () => night) : planAndSave(planning, file));
   } catch (error) {
-    await endWithoutPlan(error, file.invocation);
+    endWithoutPlan(error, given, night?.pulls);
   } finally {
     for (const release of claims) release();
   }
 }
 
 /** Throws `error`, unless it says that no issue or ticket is left and the user allows that. */
-async function endWithoutPlan(error: unknown, invocation: Invocation): Promise<void> {
-  const { flags } = invocation;
+function endWithoutPlan(error: unknown, flags: PlanFlags, earlierPulls: NightStart['pulls'] | undefined): void {
   const isEmpty = hasCode(error, 'BAD_INPUT') && Boolean(error.details.isEmpty);
-  if (isEmpty || hasCode(error, 'PLANNING_FAILED')) await updateWithoutRun(invocation);
+  if (!flags.json) for (const line of earlierPullLines(earlierPulls)) printLine(line);
   if (!flags.allowEmpty || !isEmpty) throw error;
-  printResult(flags, { file: null, reason: messageOf(error) }, () => [plain(messageOf(error))]);
-}
-
-/** Updates the pull requests of earlier nights in one that starts no run. Without `--yes`, the user has confirmed nothing. */
-async function updateWithoutRun({ context, flags }: Invocation): Promise<void> {
-  const project = flags.into === false ? undefined : (await loadProjectFile(context))?.keys;
-  if (!flags.run || !flags.yes || !wantsPullRequest(flags, project) || !(flags.prPerItem ?? project?.prPerItem)) return;
-  const interrupts = new Interrupts();
-  await updateInTerminal(context, interrupts.signal).finally(() => interrupts.close());
+  const result = { file: null, reason: messageOf(error), ...present({ earlierPulls }) };
+  printResult(flags, result, () => [plain(result.reason)]);
 }
 
 async function planAndSave(request: GoalRequest, file: PlanOutput): Promise<void> {

@@ -3,7 +3,7 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import type { CheckState, CommentState, FollowItems, FollowStatus } from '#domain/run/follow.ts';
 import type { RunJson } from '#domain/run/run.ts';
-import { followStateText, ITEM_TEXTS, itemCountsText, mergeText } from '#views/follow.ts';
+import { followStateText, ITEM_TEXTS, itemCountsText, mergeText, pullSummary } from '#views/follow.ts';
 import { wholeCostLines } from './costs.ts';
 import { section } from './task-record.ts';
 
@@ -30,6 +30,15 @@ function itemLines({ items }: FollowItems<CheckState> | FollowItems<CommentState
       const why = state === 'needs-decision' ? `, because ${whyLeft}` : '';
       return plain(`          ${name}: ${ITEM_TEXTS[state]}${why}  ${url}`).trimEnd();
     });
+}
+
+/** The part of a night's summary on the open pull requests of earlier nights. */
+export function earlierPullLines(pulls: readonly FollowStatus[] = []): readonly string[] {
+  const lines = pulls.flatMap((pull) => [
+    `${plain(pull.url)}  ${pullSummary(pull)}`,
+    ...(pull.reason === '' ? [] : plainLines(pull.reason).map((line) => `  ${line}`)),
+  ]);
+  return section('pull requests of earlier nights that wait for a review', lines);
 }
 
 /** The lines that are printed at the end of `runs follow`, and of a run with `--follow`. */
