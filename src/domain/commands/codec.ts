@@ -21,7 +21,7 @@ import {
   testCounts,
 } from './evidence-codec.ts';
 import { followRecord } from './follow-codec.ts';
-import { digest, issueReading, itemPull, rewrite, runResult, targetReading } from './outcome-codec.ts';
+import { digest, issueReading, itemPull, rewrite, runResult, targetReading, timeReserve } from './outcome-codec.ts';
 import type { RequestId, StackedWork } from './queue-command.ts';
 import {
   type BaseOutcome,
@@ -300,7 +300,10 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   ],
   'close-run': [runFence],
   'stop-run': [runFence],
-  'report-run': [{ ...runFence, reason: text }, { issues: issueReading }],
+  'report-run': [
+    { ...runFence, reason: text },
+    { issues: issueReading, timeReserve },
+  ],
   'settle-checks': [
     { ...runFence, before: checkCommands, after: checkCommands, settings: text },
     { uncheckedCi: text },

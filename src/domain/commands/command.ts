@@ -396,7 +396,12 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   /** The run was interrupted. Also proposed by the coordinator for a run that has lost all its workers. */
   readonly 'stop-run': RunFence;
   /** Why the host waits, or is about to stop the run; empty if it does neither. */
-  readonly 'report-run': RunFence & { readonly reason: string; readonly issues?: IssueReading };
+  readonly 'report-run': RunFence & {
+    readonly reason: string;
+    readonly issues?: IssueReading;
+    /** Set when only `kept` ms of the host's time `limit` are left, which coders no longer get. */
+    readonly timeReserve?: { readonly limit: number; readonly kept: number };
+  };
   /** The trial of the base has ended. `settings` and `uncheckedCi` replace those of the plan and its goal. */
   readonly 'settle-checks': RunFence & CommandChange & { readonly settings: string; readonly uncheckedCi?: string };
   /** The host of a shared run is alive. */

@@ -75,6 +75,7 @@ const FIELD_LEVELS: readonly (readonly [level: number, isUsedBy: (command: TaskC
   [13, usesLevel13],
   [14, usesLevel14],
   [15, usesLevel15],
+  [15, (command) => 'timeReserve' in command],
 ];
 
 /** Whether a command is valid at `level`. `raise-level` is always valid. */

@@ -4,6 +4,7 @@ import type { Digest, DigestRow } from '../goal/digest.ts';
 import { ISSUE_CAUSES, type IssueChange, type IssueReading } from '../item/issue-reading.ts';
 import type { ItemPull } from '../item/pulls.ts';
 import type { EarlyLanding, RunResult, TargetReading } from '../run/run-result.ts';
+import type { CommandOf } from './command.ts';
 import type { Rewrite } from './queue-command.ts';
 import { isTrue, list, natural, oneOf, positive, record, text } from './shape.ts';
 
@@ -28,3 +29,8 @@ export const itemPull = record<ItemPull>(
   { branch: text, items: list(text), commits: list(record<Rewrite>(rewrite)) },
   { url: text, reason: text, isWithdrawn: isTrue },
 );
+
+export const timeReserve = record<NonNullable<CommandOf<'report-run'>['timeReserve']>>({
+  limit: positive,
+  kept: positive,
+});

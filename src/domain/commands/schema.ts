@@ -402,7 +402,13 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('close-run'), ...fencedRun }),
   z.strictObject({ kind: z.literal('stop-run'), ...fencedRun }),
-  z.strictObject({ kind: z.literal('report-run'), ...fencedRun, reason: line, issues: issueReading.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('report-run'),
+    ...fencedRun,
+    reason: line,
+    issues: issueReading.exactOptional(),
+    timeReserve: z.strictObject({ limit: z.int().positive(), kept: z.int().positive() }).exactOptional(),
+  }),
   z.strictObject({
     kind: z.literal('settle-checks'),
     ...fencedRun,

@@ -186,6 +186,8 @@ function claimedOutcome(
   claim: ItemOutcome | undefined,
   { tasks, work }: Record<'tasks' | 'work', readonly TaskJson[]>,
 ): Outcome {
+  if (tasks.some(({ cancelledBy }) => cancelledBy === 'time-limit'))
+    return { state: 'unmet', reason: 'the time limit was reached before it was finished' };
   const dropped = tasks.find(({ state }) => state === 'cancelled' || (state === 'blocked' && isFinal(work)));
   if (dropped !== undefined) return { state: 'unmet', reason: `task ${bareId(dropped.id)} is ${dropped.state}` };
   if (!allCompleted(tasks)) return { state: 'pending' };

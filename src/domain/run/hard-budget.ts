@@ -17,12 +17,16 @@ export function hardBudgetLeft(state: MachineState, runId: string | undefined, t
   const run = runId === undefined ? undefined : state.runs.get(runId);
   const hard = budgetsOf(state, run).filter(({ budget }) => budget.hardBudget === true);
   const reserve = run && runExhaustion(state, run, task) !== undefined ? run.reserve : undefined;
+  // The log cancels the tasks that the reserve of a time limit stops.
+  const isReserved = hard.some(
+    ({ budget }) => reserve && reserve.unit !== 'timeMs' && budget[reserve.unit] === reserve.limit,
+  );
   const costs = hard.flatMap(({ budget: { maxCostMicros }, usage }) =>
     isBound(maxCostMicros) ? [maxCostMicros - usage.costMicros] : [],
   );
   return {
     isExhausted: hard.some(({ budget, usage }) => exhaustion(usage, budget) !== undefined),
-    ...(reserve && hard.some(({ budget }) => budget[reserve.unit] === reserve.limit) && { isReserved: true }),
+    ...(isReserved && { isReserved }),
     costMicros: costs.length === 0 ? undefined : Math.min(...costs),
   };
 }

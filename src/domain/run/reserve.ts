@@ -1,12 +1,14 @@
-/** Stops the coders of a backlog early, so that the rest of the budget pays for judging and landing their work. */
+/** Stops the coders of a backlog early, so that the rest of the budget or of the time limit pays for judging and landing their work. */
 
+import { dismiss } from '../goal/referral.ts';
 import { checkRounds } from '../goal/round.ts';
 import { hasWorkToLand } from '../goal/scope.ts';
 import { goalStanding } from '../goal/standing.ts';
-import { type Change, putRun } from '../machine/change.ts';
+import { type Change, keepNetChanges, putRun } from '../machine/change.ts';
 import { budgetEvent } from '../machine/controls.ts';
 import type { MachineState } from '../machine/state.ts';
 import { isInQueue } from '../queue/queue-record.ts';
+import { cancel } from '../task/lifecycle.ts';
 import { isSettled, type TaskRecord } from '../task/task.ts';
 import { toJson } from '../task/task-json.ts';
 import { isBound, NO_USAGE, tokensOf, type Usage } from '../task/usage.ts';
@@ -21,9 +23,11 @@ const RESERVED_CHECKS = 2;
 /** The largest share of a limit that is kept for checks. Coders get the rest, however expensive a check is. */
 const MAX_RESERVED_SHARE = 1 / 2;
 
+const OUT_OF_TIME = 'the time limit was reached';
+
 type Meter = (usage: Usage) => number;
 
-const METERS: readonly (readonly [Reserve['unit'], Meter])[] = [
+const METERS: readonly (readonly [Exclude<Reserve['unit'], 'timeMs'>, Meter])[] = [
   ['maxTokens', tokensOf],
   ['maxCostMicros', ({ costMicros }) => costMicros],
 ];
@@ -35,6 +39,7 @@ const METERS: readonly (readonly [Reserve['unit'], Meter])[] = [
 export function updateReserves(change: Change): void {
   const { events, state } = change;
   for (const run of state.runs.values()) {
+    cancelStoppedTasks(change, run);
     const goal = run.plan.goal;
     if (goal?.unfinished === undefined || goal.tester === undefined || goal.criteria.length === 0) continue;
     if (run.phase !== 'running' || reserveOf(state, run) !== undefined) continue;
@@ -43,6 +48,23 @@ export function updateReserves(change: Change): void {
     if ((reserve ?? outdated) !== undefined) putRun(change, reserve === undefined ? rest : { ...rest, reserve });
     if (reserve !== undefined) events.push(budgetEvent(state, run.id));
   }
+}
+
+/**
+ * Cancels the tasks that get none of the remaining time. Unlike a budget, a time limit cannot be raised, so the run does not wait
+ * for them: it ends, and leaves their items to a later run.
+ */
+function cancelStoppedTasks(change: Change, run: RunRecord): void {
+  if (run.reserve?.unit !== 'timeMs' || run.phase !== 'running') return;
+  const stopped = tasksOfRun(change.state, run.id).filter(
+    (task) => !isSettled(task.phase.state) && !isInQueue(task.merge) && !mayUseReserve(toJson(task)),
+  );
+  if (stopped.length === 0) return;
+  // The planners come first, because their end puts the tasks that wait for them back into their former state.
+  for (const task of stopped) if (task.spec.role !== undefined) dismiss(change, task, OUT_OF_TIME);
+  for (const { id: taskId, spec } of stopped)
+    if (spec.role === undefined) cancel(change, { kind: 'cancel', taskId, reason: OUT_OF_TIME }, 'time-limit');
+  keepNetChanges(change.events);
 }
 
 /** The reserve that a run has reached. Undefined also if no coder would be stopped, or no work awaits a verdict. */

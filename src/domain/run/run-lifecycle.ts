@@ -9,7 +9,7 @@ import { applies } from '../commands/level-rules.ts';
 import type { Refusal, TaskResult } from '../commands/result.ts';
 import { dueCheck, listDueRemovals } from '../goal/due-steps.ts';
 import { accept, type Change, dropQueue, forgetTask, putRun, putTask, refuse, unknownRun } from '../machine/change.ts';
-import { limitsAfter } from '../machine/controls.ts';
+import { budgetEvent, limitsAfter } from '../machine/controls.ts';
 import { endHolds } from '../machine/holds.ts';
 import type { MachineState } from '../machine/state.ts';
 import { markMerged } from '../queue/merge-decision.ts';
@@ -34,7 +34,8 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   if (error !== undefined) return refuse('BAD_INPUT', error);
   const created = known ?? createRun(change, command);
   if ('ok' in created) return created;
-  const { paused: _resumed, renewedAt: _ofFormerHost, ...run } = created;
+  const { paused: _resumed, renewedAt: _ofFormerHost, reserve, ...rest } = created;
+  const run = reserve === undefined || reserve.unit === 'timeMs' ? rest : { ...rest, reserve };
   const budget = limitsAfter(run.budget, command);
   const { paused } = command;
   const plan = { ...present({ attachments: run.plan.attachments, planning: run.plan.planning }), ...command.plan };
@@ -128,7 +129,10 @@ export function reportRun(change: Change, command: CommandOf<'report-run'>): Tas
   const hosted = findHosted(change.state, command);
   if ('ok' in hosted) return hosted;
   const { reason: _replaced, ...run } = hosted;
-  putRun(change, { ...run, ...present({ reason: command.reason || undefined, issues: command.issues }) }, 'reported');
+  const { issues, reason, timeReserve } = command;
+  const reserve = timeReserve && run.plan.goal?.unfinished && ({ unit: 'timeMs', ...timeReserve } as const);
+  putRun(change, { ...run, ...present({ reason: reason || undefined, issues, reserve }) }, 'reported');
+  if (reserve !== undefined) change.events.push(budgetEvent(change.state, run.id));
   return accept({ runId: run.id });
 }
 

@@ -25,9 +25,12 @@ export type Incident =
   /** The machine `to` replaced the machine `from` as the host, or as the follower of the pull request. */
   | { readonly kind: 'takeover'; readonly at: number; readonly from: string; readonly to: string };
 
-/** The rest of a budget, which coders no longer get. It applies for as long as the limit is unchanged. */
+/**
+ * The rest of a budget or of a time limit, which coders no longer get. That of a budget applies for as long as the limit is
+ * unchanged, and that of a time limit until the run is resumed.
+ */
 export interface Reserve {
-  readonly unit: 'maxCostMicros' | 'maxTokens';
+  readonly unit: 'maxCostMicros' | 'maxTokens' | 'timeMs';
   /** The limit of the run, or of the swarm if the run shares its budget. */
   readonly limit: number;
   /** What was left of it when the coders were stopped. */

@@ -1,6 +1,7 @@
 /** A run: a set of tasks with its own workers, branches and budget. */
 
 import { isOutageReason, WAITING_FOR_TURN } from '#base/errors/reasons.ts';
+import { durationText } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import type { GoalJson, RunGoal } from '../goal/goal.ts';
 import type { RestFacts } from '../goal/scope.ts';
@@ -70,7 +71,7 @@ export interface RunJson {
     readonly exhausted: string | null;
     /** Present if coders have stopped early, to leave the rest of a limit to the goal check. */
     readonly reserve?: {
-      readonly of: 'cost' | 'tokens';
+      readonly of: 'cost' | 'time' | 'tokens';
       /** Says so, with the amount. */
       readonly reason: string;
       /** Whether a limit has been reached since. */
@@ -233,15 +234,17 @@ export function budgetsOf(
 /** The reserve at which the coders of a run have stopped, unless its limit has changed since. */
 export function reserveOf(state: MachineState, run: RunRecord): Reserve | undefined {
   const { reserve } = run;
-  return reserve && budgetsOf(state, run).some(({ budget }) => budget[reserve.unit] === reserve.limit)
-    ? reserve
-    : undefined;
+  if (reserve === undefined || reserve.unit === 'timeMs') return reserve;
+  const { limit, unit } = reserve;
+  return budgetsOf(state, run).some(({ budget }) => budget[unit] === limit) ? reserve : undefined;
 }
 
-/** The stage of a run's budget. An ended run has no coders to stop. */
+/** The stage of a run's budget. An ended run has no coders to stop, and a time limit ends with the host that had it. */
 export function budgetStageOf(state: MachineState, run: RunRecord): BudgetStage {
   if (limitExhaustion(state, run) !== undefined) return 'spent';
-  return reserveOf(state, run) === undefined || hasEnded(run.phase) ? 'open' : 'reserve';
+  const reserve = reserveOf(state, run);
+  const isOver = hasEnded(run.phase) || (reserve?.unit === 'timeMs' && run.phase === 'stopped');
+  return reserve === undefined || isOver ? 'open' : 'reserve';
 }
 
 /** Why the budget of a run does not allow `task`, or else new work of a coder; undefined while some is left for that. */
@@ -254,11 +257,16 @@ function reserveJson(state: MachineState, run: RunRecord): RunJson['budget']['re
   const reserve = reserveOf(state, run);
   if (reserve === undefined) return undefined;
   const { kept, limit, unit } = reserve;
+  const isSpent = limitExhaustion(state, run) !== undefined;
+  if (unit === 'timeMs') {
+    const amount = `${durationText(kept)} before the time limit of ${durationText(limit)}`;
+    return { of: 'time', reason: `coders stopped ${amount}, so that the finished items can be delivered`, isSpent };
+  }
   const amount = unit === 'maxTokens' ? `${kept} of ${limit} tokens` : `${usdText(kept)} of ${usdText(limit)}`;
   return {
     of: unit === 'maxTokens' ? 'tokens' : 'cost',
     reason: `coders stopped early to keep ${amount}${run.budget[unit] === limit ? '' : ' in the swarm'} for the goal check`,
-    isSpent: limitExhaustion(state, run) !== undefined,
+    isSpent,
   };
 }
 

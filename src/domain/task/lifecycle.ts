@@ -154,7 +154,8 @@ export function cancel(
   if (refusal !== undefined) return refusal;
   const lease = leaseOf(record);
   const ended = lease === undefined ? record : endLease(change, { ok: true, record, lease }, { outcome: 'cancelled' });
-  const mark = record.spec.worktree?.takesOut && applies('itemFacts', change.state) && { cancelledBy };
+  const isKept = record.spec.worktree?.takesOut !== undefined || cancelledBy === 'time-limit';
+  const mark = isKept && applies('itemFacts', change.state) && { cancelledBy };
   finishTask(change, ended, { state: 'cancelled', reason, ...mark });
   return accept({ taskId });
 }

@@ -59,12 +59,12 @@ export interface EndedPhase {
   readonly state: 'completed' | 'failed' | 'cancelled';
   readonly endedAt: number;
   readonly finishedIndex: number;
-  /** Only for a task that was to take items out. */
+  /** Only for a task that was to take items out, or that a time limit has stopped. */
   readonly cancelledBy?: Canceller;
 }
 
-/** What has cancelled a removal: a `cancel` command, or the maintainer's merge of the work that it was to take out. */
-export type Canceller = 'merge' | 'request';
+/** What has cancelled a task: a `cancel` command, a time limit, or the maintainer's merge of the work that it was to take out. */
+export type Canceller = 'merge' | 'request' | 'time-limit';
 
 /**
  * What an unfinished task is doing, in more detail than its state.
@@ -206,7 +206,7 @@ export interface TaskJson<Id extends TaskId = TaskId> {
   readonly givenUp?: GoalMarks['givenUp'];
   /** Present if the run has added it to take these items out of the result. */
   readonly takesOut?: readonly string[];
-  /** Present if such a task was cancelled by itself, and not with its run or a repair. */
+  /** Present if such a task was cancelled by itself, and not with its run or a repair, or if a time limit has cancelled any task. */
   readonly cancelledBy?: Canceller;
   /** Present if its work has landed early, while other tasks were left. */
   readonly isLanded?: true;

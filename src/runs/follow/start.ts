@@ -33,6 +33,7 @@ import { isCommentKey, type Journal, journalOf, NO_TRIES } from '../record/follo
 import { checkOutsideRun } from '../record/own-work.ts';
 import { type RunSettings, settingsOf } from '../record/settings.ts';
 import { noteInterrupt, watchStopRequest } from '../record/stop-request.ts';
+import { withinTimeLimit } from '../record/time-limit.ts';
 import { followInTurns, isOutage, PullRequestFollower } from './follower.ts';
 import { LedgerBook, type LedgerEntry } from './ledger.ts';
 import { assess, bareFacts } from './policy.ts';
@@ -115,7 +116,7 @@ export async function followPullRequest(
   const settings = settingsOf(context.project, record);
   const unlock = await takeRunLock(context, record.key);
   const folder = runFolderOf(context.project, record.key);
-  const stop = watchStopRequest(folder, host.signal);
+  const stop = watchStopRequest(folder, withinTimeLimit(host.signal, context.timeLimit));
   const stopNoting = noteInterrupt(folder, stop.signal);
   const notify = options.notify ?? (await projectNotifyTarget(context));
   const openFilter = outgoingFilter(context, [], settings.worktrees?.repository);

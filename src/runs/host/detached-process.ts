@@ -15,14 +15,14 @@ import { RAFT_MANAGER } from '#swarm/hosting/own-program.ts';
 import type { RunContext } from '../record/context.ts';
 
 /** What the caller sends to the detached process. `dir` is the state directory. */
-export type HostRequest<Job = object> = { readonly dir: string; readonly cwd: string } & Job;
+export type HostRequest<Job = object> = { readonly dir: string } & Pick<RunContext, 'cwd' | 'timeLimit'> & Job;
 
 type HostMessage =
   | { readonly type: 'warning'; readonly text: string }
   | { readonly type: 'started' }
   | { readonly type: 'failed'; readonly code: ErrorCode; readonly kind?: ErrorKind; readonly message: string };
 
-type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'warn'>;
+type Context = Pick<RunContext, 'cwd' | 'environment' | 'project' | 'timeLimit' | 'warn'>;
 
 /** A `run-host` that has been started. */
 export interface HostProcess {
@@ -34,7 +34,8 @@ export interface HostProcess {
 }
 
 /** Starts a `run-host` whose output goes to `logFile`. @throws SwarmError STOPPED */
-export async function spawnHost(logFile: string, { cwd, environment, project, warn }: Context): Promise<HostProcess> {
+export async function spawnHost(logFile: string, context: Context): Promise<HostProcess> {
+  const { cwd, environment, project, timeLimit, warn } = context;
   // The module is loaded late because it imports the clients of all coding agents, which a run in the foreground does
   // not need.
   const { withoutSession } = await import('#work/executors/variables.ts');
@@ -52,7 +53,7 @@ export async function spawnHost(logFile: string, { cwd, environment, project, wa
   );
   // If the process has exited, that is reported above.
   const send = (job: object): void =>
-    void child.send({ dir: project.state, cwd, ...job } satisfies HostRequest, () => undefined);
+    void child.send({ dir: project.state, cwd, timeLimit, ...job } satisfies HostRequest, () => undefined);
   return { child, exited, logFile, send };
 }
 

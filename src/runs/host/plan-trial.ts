@@ -12,6 +12,7 @@ import { withVerdict } from '../planning/open-trial.ts';
 import { describeVerdict, triedCommitName } from '../planning/trial-text.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
+import { describeTimeLimit, withinTimeLimit } from '../record/time-limit.ts';
 import { type HostedTrial, startDetachedTrial } from './detached-trial.ts';
 
 /** A shorter wait for the trial needs no explanation. */
@@ -69,7 +70,7 @@ export async function tryPlan(run: PlannedRun, options: PlanTrialOptions, contex
   const onLongWait = (): void => options.onProgress?.(`waiting for the setup of ${triedCommitName(untried)} ...`);
   try {
     const verdict: BaseVerdict = trial
-      ? await awaitVerdict(trial, options, onLongWait)
+      ? await awaitVerdict(trial, { ...options, timeLimit: context.timeLimit }, onLongWait)
       : { kind: 'passed', choices: [] };
     const lines = describeVerdict(verdict, untried);
     return { run: await withVerdict(run, verdict, context), trial, lines, isBaseFailing: verdict.kind === 'failed' };
@@ -82,7 +83,7 @@ export async function tryPlan(run: PlannedRun, options: PlanTrialOptions, contex
 /** Waits until a `setup` has passed, without which no coder can begin. An attended start then waits a little for the tests. */
 async function awaitVerdict(
   trial: HostedTrial,
-  { isAttended, maxWaitMs, signal }: PlanTrialOptions,
+  { isAttended, maxWaitMs, signal, timeLimit }: PlanTrialOptions & Pick<RunContext, 'timeLimit'>,
   onLongWait: () => void,
 ): Promise<BaseVerdict> {
   const over = new AbortController();
@@ -97,11 +98,12 @@ async function awaitVerdict(
   const verdict = await Promise.race([
     wait(),
     ...(maxWaitMs === undefined ? [] : [sleep(maxWaitMs, over.signal).then(() => unknown)]),
-    ...(signal === undefined ? [] : [whenAborted(signal, over.signal)]),
+    whenAborted(withinTimeLimit(signal, timeLimit), over.signal),
   ]).finally(() => {
     clearTimeout(timer);
     over.abort();
   });
-  if (!verdict) throw new SwarmError('STOPPED', 'interrupted; nothing was started');
+  const cause = timeLimit === undefined || signal?.aborted ? 'interrupted' : describeTimeLimit(timeLimit);
+  if (!verdict) throw new SwarmError('STOPPED', `${cause}; nothing was started`);
   return verdict;
 }

@@ -7,6 +7,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { logStore } from '../read/run-store.ts';
 import { hostWaitOptions } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
+import { withinTimeLimit } from '../record/time-limit.ts';
 import type { HostLoopOptions } from './run-options.ts';
 import { whyStartsPaused } from './start.ts';
 import type { FoundRun, ReturnSteps } from './steps.ts';
@@ -19,7 +20,8 @@ export function returnSteps(planned: PlannedRun, options: HostLoopOptions): Retu
       folder,
       run: await logStore(client, runId).run(),
     }));
-  const wait = { ...hostWaitOptions(options), clock, limitMs: outageLimitOf(planned.settings), random };
+  const signal = withinTimeLimit(options.signal, options.timeLimit);
+  const wait = { ...hostWaitOptions({ onEvent, signal }), clock, limitMs: outageLimitOf(planned.settings), random };
   return {
     find,
     awaitLog: () =>

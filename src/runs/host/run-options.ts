@@ -5,6 +5,7 @@ import type { UsageLimits } from '#domain/task/usage.ts';
 import type { Notifier } from '#integrations/notifications/notify.ts';
 import type { BaseTrial } from '../planning/base-trial.ts';
 import type { RunListener } from '../record/events.ts';
+import type { TimeLimit } from '../record/time-limit.ts';
 import type { HostPort } from './port.ts';
 import type { UserDecisions } from './start.ts';
 
@@ -40,6 +41,7 @@ export interface HostLoopOptions
     Pick<RunHost, 'onEvent' | 'signal'> {
   readonly port: HostPort;
   readonly clock: Clock;
+  readonly timeLimit?: TimeLimit | undefined;
   /** Returns a random number in [0, 1). Default: `Math.random`. */
   readonly random?: (() => number) | undefined;
   /** The name of this machine in the log. */

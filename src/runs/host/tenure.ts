@@ -2,6 +2,7 @@
 
 import { hasCode, ifCode, ifSwarmError, invariant } from '#base/errors/errors.ts';
 import { whenAborted } from '#base/time/abortable-wait.ts';
+import { pause, wallTimeOf } from '#base/time/clock.ts';
 import type { OutageWaitOptions } from '#base/time/outage-wait.ts';
 import { present } from '#base/values/present.ts';
 import type { RunFence, TaskSpec } from '#domain/commands/command.ts';
@@ -12,6 +13,7 @@ import { logStore, type RunStore } from '../read/run-store.ts';
 import type { RunEvent } from '../record/events.ts';
 import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
+import { describeTimeLimit, endTimeOf, reservedMsOf, stopTimeOf, type TimeLimit } from '../record/time-limit.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { writeDueDigest } from './digest.ts';
 import { watchEarlyTesters } from './early-testers.ts';
@@ -110,10 +112,12 @@ export class Tenure implements TenureSteps {
   }
 
   async start(): Result<'start'> {
-    const { budget, clock, signal } = this.#options;
+    const { budget, clock, signal, timeLimit } = this.#options;
     const interrupt = (): void => this.#alarm({ kind: 'interrupted' });
     if (signal.aborted) interrupt();
     else signal.addEventListener('abort', interrupt, { signal: this.#over.signal });
+    if (timeLimit !== undefined)
+      this.#at(stopTimeOf(timeLimit), () => this.#alarm({ kind: 'obstructed', reason: describeTimeLimit(timeLimit) }));
     const { folder, held, sharing, unfenced } = await this.#workplace.start(async (log, admission) => ({
       ...admission,
       unfenced: log,
@@ -210,6 +214,26 @@ export class Tenure implements TenureSteps {
     if (interruption.kind === 'abort' || interruption.kind === 'dismiss') this.#stopping.abort();
   }
 
+  /** Calls `act` at the wall clock time `time`, unless the workers have stopped by then. */
+  #at(time: number, act: () => void): void {
+    const { clock } = this.#options;
+    const { signal } = this.#over;
+    void pause(clock, time - wallTimeOf(clock), signal).then(() => signal.aborted || act());
+  }
+
+  /** Has the log stop the coders once only the reserve of `limit` is left. If that fails, the run stops at the limit. */
+  #scheduleReserve(limit: TimeLimit): void {
+    const { client, held } = this.#log;
+    const timeReserve = { limit: limit.durationMs, kept: reservedMsOf(limit) };
+    this.#at(endTimeOf(limit) - timeReserve.kept, () => {
+      if (this.#stopping.signal.aborted || this.#closing.signal.aborted) return;
+      client
+        .execute({ kind: 'report-run', ...held, reason: '', timeReserve }, LONG_TIMEOUT)
+        .catch(ifSwarmError)
+        .catch((error: unknown) => this.#monitor.fail(error));
+    });
+  }
+
   readonly #onEvent = (event: RunEvent): void => {
     this.#outages.onEvent(event);
     this.#checkCheckout();
@@ -244,6 +268,8 @@ export class Tenure implements TenureSteps {
     await this.#monitor.begin(held);
     await this.#workplace.openResult(store);
     await queueTasks(client, run, { ...this.#pushOptions, review: this.#options.review, runId });
+    const { timeLimit } = this.#options;
+    if (timeLimit !== undefined && run.goal?.unfinished !== undefined) this.#scheduleReserve(timeLimit);
     if (run.duty === undefined)
       await renewCheck(this.#checkAccess, run, async (tasks) =>
         this.#addLandingTask(await this.#workplace.updateResult(this.#stopping.signal, tasks)),

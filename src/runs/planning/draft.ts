@@ -54,6 +54,7 @@ import { executorOf } from '../config/executor-choice.ts';
 import { loadProjectFile, locateProjectFile } from '../config/project-file.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
+import { describeTimeLimit, withinTimeLimit } from '../record/time-limit.ts';
 import { directoryOf } from '../submit/task-directories.ts';
 import { goalSchema, readGoalAnswer } from './answer.ts';
 import { askUser } from './ask-user.ts';
@@ -81,7 +82,7 @@ import { readOpenTickets } from './ticket-skips.ts';
 
 export const PLANNER_TIMEOUT_MS = 30 * 60_000;
 
-type Context = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project' | 'warn'>;
+type Context = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project' | 'timeLimit' | 'warn'>;
 
 /** A request with its defaults. */
 interface Planning extends GoalRequest, Context {
@@ -103,8 +104,9 @@ interface Planning extends GoalRequest, Context {
  *   PLANNING_FAILED; STOPPED after `signal`.
  */
 export async function draftPlan(request: GoalRequest, context: Context): Promise<GoalPlan> {
-  const { cwd, environment, identity, project } = context;
-  const { out = DEFAULT_PLAN_FILE, signal = new AbortController().signal } = request;
+  const { cwd, environment, identity, project, timeLimit } = context;
+  const { out = DEFAULT_PLAN_FILE } = request;
+  const signal = withinTimeLimit(request.signal, timeLimit);
   const onEvent = (event: PlanningEvent): void => {
     if (request.onEvent !== undefined) request.onEvent(event);
     else if (event.type === 'warning') context.warn(event.text);
@@ -130,7 +132,12 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
     return await plan({ ...planning, ...present({ sandbox: backlog?.sandbox, spent }), backlog });
   } catch (error) {
-    if (signal.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
+    if (request.signal?.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
+    if (signal.aborted && timeLimit)
+      throw new SwarmError(
+        'PLANNING_FAILED',
+        `${describeTimeLimit(timeLimit)} before there was a plan; raise --time-limit`,
+      );
     throw error;
   } finally {
     if (request.onClaim === undefined) backlog?.claim.release();

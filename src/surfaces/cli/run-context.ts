@@ -8,7 +8,7 @@ import type { PlaceOptions, ReachOptions } from './options.ts';
 import { packageVersion } from './own-package.ts';
 import { OPERATOR } from './reach.ts';
 
-type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>>;
+type Options = PlaceOptions & Partial<Pick<ReachOptions, 'timeout'>> & Pick<RunContext, 'timeLimit'>;
 
 /**
  * The context for a command that may start a swarm. It takes over the state directory.
@@ -39,12 +39,13 @@ export function readProject(options: Options): Project {
   return new Project(readContext(options));
 }
 
-export function contextOf(project: ProjectFolder, { timeout: timeoutMs }: Options): RunContext {
+export function contextOf(project: ProjectFolder, { timeLimit, timeout: timeoutMs }: Options): RunContext {
   return {
     project,
     cwd: process.cwd(),
     environment: process.env,
     identity: { name: OPERATOR, version: packageVersion(), ...present({ timeoutMs }) },
+    timeLimit,
     warn,
     removeLog: async (roster) => (await import('#compose/log.ts')).removeLog(roster),
   };

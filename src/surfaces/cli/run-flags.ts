@@ -4,12 +4,18 @@ import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { SwarmError } from '#base/errors/errors.ts';
 import { isNotifyTarget } from '#definitions/task-file/notify-target.ts';
-import { detachOption } from './options.ts';
+import type { TimeLimit } from '#runs/record/time-limit.ts';
+import { detachOption, parseTime } from './options.ts';
 
 export function withRunFlags(command: Command): Command {
   return command
     .addOption(detachOption('run in the background; the run outlives this terminal').conflicts('report'))
     .addOption(notifyOption('when a task needs review, an account is paused or the run ends'))
+    .option(
+      '--time-limit <duration>',
+      'end within this time; the coders of a backlog stop early, so that its finished items are delivered',
+      (text): TimeLimit => ({ startedAt: Date.now(), durationMs: parseTime(text) }),
+    )
     .addOption(verboseOption())
     .option('--keep', "keep the run's data directory after it finishes")
     .option('--report <file>', 'write an HTML report with the timeline, costs and changes');

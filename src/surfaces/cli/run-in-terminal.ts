@@ -35,7 +35,7 @@ import { openRunDisplay } from './view/run-display.ts';
 import { reportLines } from './view/run-report.ts';
 import { detachedLines } from './view/runs.ts';
 
-export interface RunFlags extends PlaceOptions, BudgetOptions {
+export interface RunFlags extends PlaceOptions, BudgetOptions, Pick<RunContext, 'timeLimit'> {
   readonly detach?: true;
   readonly keep?: true;
   readonly notify?: string;

@@ -27,7 +27,7 @@ export function defineRunHost(command: Command): void {
     for (const stream of [process.stdout, process.stderr])
       stream.removeAllListeners('error').on('error', () => undefined);
     const [request] = (await once(process, 'message')) as [HostRequest<RunJob | FollowJob | TakeoverJob | TrialJob>];
-    const context = { ...(await runContext({ dir: request.dir })), cwd: request.cwd };
+    const context = { ...(await runContext({ dir: request.dir, timeLimit: request.timeLimit })), cwd: request.cwd };
     const job = await jobFor(request, context).catch(reportFailure);
     if (job === undefined) return;
     if ('follow' in job) {
