@@ -133,9 +133,14 @@ function listNotes(
     ...(item.needs === undefined || hasState(item, 'reverted') ? [] : [`needs ${formatNeeds(item, all)}`]),
     ...findings.map((one) => `[${findingRating(one)}] ${oneLine(one.summary)}`),
     ...(item.pullRequest === undefined ? [] : [item.pullRequest]),
+    ...(item.laterAttempt === undefined ? [] : [describeLaterAttempt(item.laterAttempt)]),
     ...(wait && wait.command !== next?.wait?.command ? [wait.reason, `${wait.purpose}: ${wait.command}`] : []),
     ...listAdvice(item, formatItemArgument(item.run ?? runId, item.id, all)),
   ];
+}
+
+function describeLaterAttempt({ pullRequest, run }: NonNullable<ItemJson['laterAttempt']>): string {
+  return `tried again in run ${run}${pullRequest === undefined ? '' : `: ${pullRequest}`}`;
 }
 
 /** `argument` names the item in a command. */

@@ -115,6 +115,8 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
   readonly run?: string;
   /** The open findings of that `run` about it, with ids such as `RUN/parser#2`. Absent if there are none. */
   readonly findings?: readonly Finding[];
+  /** Present if a later night has tried its issue again: the latest such run, and its pull request. Readers add it. */
+  readonly laterAttempt?: { readonly run: string; readonly pullRequest?: string };
 }
 
 /** Whether an outcome or a state says that the run is to build nothing for its item. */

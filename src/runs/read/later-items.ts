@@ -1,11 +1,12 @@
 /** Finds the runs that continue the open items of a backlog, or take items out of its pull request. Each may be in a log of its own. */
 
 import { ifSwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { hasState, itemState, takesFollowUp, withState } from '#domain/item/item-state.ts';
 import { withLaterRun } from '#domain/item/later-outcomes.ts';
-import type { RunJson } from '#domain/run/run.ts';
+import { pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import { markReverted } from '#domain/task/reverts.ts';
 import { isDelivered, isResultEmpty } from '#views/run-result.ts';
 import { type LoggedRun, readOrigins } from './later-reverts.ts';
@@ -36,24 +37,35 @@ function isGivenUp(run: RunJson): boolean {
 }
 
 /**
- * The record of a run, in which an item that needs the user has passed to a later night that works on its issue or has done it.
- * Otherwise a follow-up would do it again. `runs` are newest first.
+ * The record of a run, with what later nights have made of its issues. An item that needs the user passes to a night that works on
+ * its issue or has done it, because a follow-up would do it again. Any other keeps its outcome, and points to the latest attempt.
+ * `runs` are newest first.
  */
 export function withLaterNights(run: RunJson, runs: readonly RunJson[]): RunJson {
   const { createdAt, goal } = run;
-  if (!goal?.items?.some(takesFollowUp)) return run;
-  const nights = runs.filter((other) => other.createdAt > createdAt && !isGivenUp(other));
+  if (!goal?.items?.some(({ source }) => source !== undefined)) return run;
+  const key = findBacklogKey(run);
+  const sources = new Set(goal.items.flatMap(({ source }) => source ?? []));
+  const attempts = runs
+    .filter((night) => night.createdAt > createdAt && !isGivenUp(night))
+    .flatMap((night) => (night.goal?.items ?? []).map((later) => ({ later, night })))
+    .filter(({ later, night }) => sources.has(later.source ?? '') && wasTried(later) && findBacklogKey(night) !== key);
   const items = goal.items.map((item): ItemJson => {
-    if (item.source === undefined || !takesFollowUp(item)) return item;
-    const isTaken = (other: ItemJson): boolean =>
-      other.source === item.source && other.id === item.id && hasState(other, 'done', 'no-change', 'pending');
-    const night = nights.find(
-      (other) => other.goal?.items?.some(isTaken) && findBacklogKey(other) !== findBacklogKey(run),
-    );
-    const later = night?.goal?.items?.find(isTaken);
-    return night && later ? { run: night.id, ...later } : item;
+    const own = attempts.filter(({ later }) => later.source === item.source && later.id === item.id);
+    const taken = own.find(({ later }) => hasState(later, 'done', 'no-change', 'pending'));
+    if (taken !== undefined && takesFollowUp(item)) return { run: taken.night.id, ...taken.later };
+    const [latest] = own;
+    if (latest === undefined) return item;
+    const { later, night } = latest;
+    const pullRequest = night.pulls === undefined ? pullRequestOf(night) : later.pullRequest;
+    return { ...item, laterAttempt: { run: night.id, ...present({ pullRequest }) } };
   });
   return { ...run, goal: { ...goal, items } };
+}
+
+/** False for an item that was left out before any verdict, as at a time limit. */
+function wasTried(item: ItemJson): boolean {
+  return !hasState(item, 'left-out') || item.evidence !== undefined;
 }
 
 /** The record of a run, with what the follow-ups among `runs` have made of its items. */
