@@ -13,7 +13,7 @@ import { logStore, type RunStore } from '../read/run-store.ts';
 import type { RunEvent } from '../record/events.ts';
 import { hostWaitOptions, LONG_TIMEOUT } from '../record/host-wait.ts';
 import { outageLimitOf } from '../record/settings.ts';
-import { describeTimeLimit, endTimeOf, reservedMsOf, stopTimeOf, type TimeLimit } from '../record/time-limit.ts';
+import { describeTimeLimit, reservedMsOf, reserveTimeOf, stopTimeOf, type TimeLimit } from '../record/time-limit.ts';
 import { closeOrStop, endingOf } from './conclusion.ts';
 import { writeDueDigest } from './digest.ts';
 import { watchEarlyTesters } from './early-testers.ts';
@@ -225,7 +225,7 @@ export class Tenure implements TenureSteps {
   #scheduleReserve(limit: TimeLimit): void {
     const { client, held } = this.#log;
     const timeReserve = { limit: limit.durationMs, kept: reservedMsOf(limit) };
-    this.#at(endTimeOf(limit) - timeReserve.kept, () => {
+    this.#at(reserveTimeOf(limit), () => {
       if (this.#stopping.signal.aborted || this.#closing.signal.aborted) return;
       client
         .execute({ kind: 'report-run', ...held, reason: '', timeReserve }, LONG_TIMEOUT)

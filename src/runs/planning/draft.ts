@@ -54,7 +54,7 @@ import { executorOf } from '../config/executor-choice.ts';
 import { loadProjectFile, locateProjectFile } from '../config/project-file.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
-import { describeTimeLimit, withinTimeLimit } from '../record/time-limit.ts';
+import { reserveTimeOf, stopTimeOf, withinTimeLimit } from '../record/time-limit.ts';
 import { directoryOf } from '../submit/task-directories.ts';
 import { goalSchema, readGoalAnswer } from './answer.ts';
 import { askUser } from './ask-user.ts';
@@ -106,7 +106,9 @@ interface Planning extends GoalRequest, Context {
 export async function draftPlan(request: GoalRequest, context: Context): Promise<GoalPlan> {
   const { cwd, environment, identity, project, timeLimit } = context;
   const { out = DEFAULT_PLAN_FILE } = request;
-  const signal = withinTimeLimit(request.signal, timeLimit);
+  // No coder would start on a backlog that is planned any later.
+  const isBacklog = (request.from ?? request.label ?? request.issue) !== undefined;
+  const signal = withinTimeLimit(request.signal, timeLimit, isBacklog ? reserveTimeOf : stopTimeOf);
   const onEvent = (event: PlanningEvent): void => {
     if (request.onEvent !== undefined) request.onEvent(event);
     else if (event.type === 'warning') context.warn(event.text);
@@ -133,11 +135,8 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     return await plan({ ...planning, ...present({ sandbox: backlog?.sandbox, spent }), backlog });
   } catch (error) {
     if (request.signal?.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
-    if (signal.aborted && timeLimit)
-      throw new SwarmError(
-        'PLANNING_FAILED',
-        `${describeTimeLimit(timeLimit)} before there was a plan; raise --time-limit`,
-      );
+    if (signal.aborted)
+      throw new SwarmError('PLANNING_FAILED', 'no time is left to plan and do the work; raise --time-limit');
     throw error;
   } finally {
     if (request.onClaim === undefined) backlog?.claim.release();

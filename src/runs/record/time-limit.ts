@@ -37,6 +37,11 @@ export function endTimeOf({ durationMs, startedAt }: TimeLimit): number {
   return startedAt + durationMs;
 }
 
+/** When the coders of a backlog stop, as wall clock in ms. */
+export function reserveTimeOf(limit: TimeLimit): number {
+  return endTimeOf(limit) - reservedMsOf(limit);
+}
+
 /** When all work stops, as wall clock in ms. */
 export function stopTimeOf(limit: TimeLimit): number {
   return endTimeOf(limit) - Math.ceil(Math.min(SHUTDOWN_MS, limit.durationMs * MAX_SHUTDOWN_SHARE));

@@ -170,7 +170,9 @@ function baseFailureLines({ queue }: RunJson): readonly string[] {
 
 /** Says that coders have stopped early. Empty while that is what stops the run, because the advice to resume it says so. */
 function reserveLines({ budget: { exhausted, reserve } }: RunJson): readonly string[] {
-  return reserve === undefined || reserve.reason === exhausted ? [] : [`budget: ${reserve.reason}`];
+  return reserve === undefined || reserve.reason === exhausted
+    ? []
+    : [reserve.of === 'time' ? reserve.reason : `budget: ${reserve.reason}`];
 }
 
 /** Where the result is. Only the notices of the merge queue are shortened, because `runs show` has those. A failing base stays. */
