@@ -2,11 +2,12 @@
 
 import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { isActive } from '#domain/run/completion.ts';
-import type { RunJson } from '#domain/run/run.ts';
+import { listPullRequests, type RunJson } from '#domain/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#domain/task/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
-import type { RunEnd } from '#integrations/notifications/message.ts';
+import { type RunEnd, toQuestions } from '#integrations/notifications/message.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { costUsdOf } from '#views/cost-rows.ts';
 import { goalHeadline } from '#views/goal-report.ts';
@@ -108,7 +109,13 @@ export function endOf(report: RunReport): RunEnd {
   // A command may contain a secret, which must not reach a webhook.
   const setup =
     landing?.setup === undefined ? '' : `; your checkout needs setup, see "raft-manager runs show ${run.id}"`;
-  return { state: run.state, summary: `${outcomeOf(report)}${suffix}${setup}${stop}` };
+  const questions = toQuestions(run.goal?.items?.filter((item) => hasState(item, 'open')) ?? []);
+  const urls = listPullRequests(run);
+  return {
+    state: run.state,
+    summary: `${outcomeOf(report)}${suffix}${setup}${stop}`,
+    ...present({ questions, pullRequests: urls.length === 0 ? undefined : urls }),
+  };
 }
 
 /** The object that `run --json` prints. */

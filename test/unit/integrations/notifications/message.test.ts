@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { forWebhook, messageFor, type Notification } from '#integrations/notifications/message.ts';
+import { present } from '#base/values/present.ts';
+import { forWebhook, messageFor, type Notification, toQuestions } from '#integrations/notifications/message.ts';
 import { markupText, nodesOf } from '../../../support/markdown.ts';
 
 function eventsSaying(text: string): readonly Notification[] {
@@ -53,4 +54,45 @@ test.each([
   { state: 'failed', text: 'run failed: why' },
 ] as const)('a run that is $state is not reported as finished', ({ state, text }) => {
   expect(messageFor('plan.yaml', [{ type: 'run-ended', state, summary: 'why' }], 0).text).toBe(text);
+});
+
+const [ISSUE, PULL] = ['https://github.com/acme/app/issues/11', 'https://github.com/acme/app/pull/7'];
+
+test('the end of a run has its questions, and links only to its issues and pull requests', () => {
+  const questions = toQuestions([
+    { id: 'item-11', title: 'Wrapping', source: 'acme/app#11', reason: 'As on\nhttps://x.test/a ?' },
+    { id: 'APP-7', title: 'A ticket', reason: 'Which fee?' },
+    { id: 'item-12', title: 'It only waits for another', source: 'acme/app#12' },
+  ]);
+  const pullRequests = [PULL, 'https://x.test/<!channel>'];
+  const end = {
+    type: 'run-ended',
+    state: 'finished',
+    summary: 'over',
+    ...present({ questions }),
+    pullRequests,
+  } as const;
+  expect(forWebhook(messageFor('r', [end], 0)).text.split('\n')).toEqual([
+    'run finished: over',
+    '`#11 asks: As on https:\u200B//x.test/a ?`',
+    ISSUE,
+    'APP-7 asks: Which fee?',
+    PULL,
+    '`https:\u200B//x.test/‹!channel›`',
+  ]);
+});
+
+test("a hundred long questions and links fit Discord's limit", () => {
+  const url = `${PULL}/${'x'.repeat(100)}`;
+  const questions = Array(100).fill({ item: 'item-1', title: '', text: '*'.repeat(1_000), url });
+  const end = {
+    type: 'run-ended',
+    state: 'finished',
+    summary: '',
+    questions,
+    pullRequests: Array(100).fill(url),
+  } as const;
+  const { text } = forWebhook(messageFor('r', [...eventsSaying('*'.repeat(3_000)).slice(0, 3), end], 0));
+  expect(text.length).toBeLessThanOrEqual(2_000);
+  expect(text).toContain(`${url}\n… 95 more`);
 });
