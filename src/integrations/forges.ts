@@ -5,12 +5,16 @@
 
 import { ifSwarmError, isBadInput, SwarmError } from '#base/errors/errors.ts';
 import type { RetryOptions } from '#base/time/service-retry.ts';
+import type { Millis } from '#base/values/ids.ts';
 import { shellWord } from '#base/values/shell-word.ts';
 import { PROJECT_FILE_NAME } from '#definitions/task-file/project-keys.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { FilterSource } from '#work/checks/held/filter.ts';
 import { resultBranch } from '#work/git/place.ts';
 import type { Forge } from './forge.ts';
 import type { PullRequests } from './github/api.ts';
+import type { CommentResult } from './github/issue-comments.ts';
+import { repositoryAt } from './import/github-repository.ts';
 import { type Tool, toolNamed } from './import/tool.ts';
 import type { Opener, PullRequestPlan } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
@@ -149,6 +153,21 @@ export async function forgeFor(
       await forge.reply({ ...comment, body: filter(comment.body) }, filter(reply));
     },
   };
+}
+
+export type { CommentResult };
+
+/** Writes the outcomes of `tries` on their issues, which are in the repository `path`. @throws SwarmError if GitHub fails. */
+export async function* commentOnIssuesOf(
+  path: string,
+  tries: readonly IssueTry[],
+  options: PortOptions & { readonly cwd: string; readonly pauseMs: Millis; readonly signal: AbortSignal },
+): AsyncGenerator<CommentResult> {
+  const { cwd, openFilter, pauseMs, ...retry } = options;
+  const { commentOnIssues } = await import('./github/issue-comments.ts');
+  const repository = repositoryAt(`https://${path.split('/').length === 2 ? 'github.com/' : ''}${path}`);
+  const gh = toolNamed('gh', cwd, retry);
+  yield* commentOnIssues((await openFilter())(tries), { gh, pauseMs, repository, signal: retry.signal });
 }
 
 /** The readers of the pull requests of earlier runs, which only GitHub has. */

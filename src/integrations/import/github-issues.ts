@@ -27,6 +27,7 @@ const relationSchema = z.object({
 });
 
 const commentSchema = z.object({
+  id: z.string().nullish(),
   body: z.string(),
   viewerDidAuthor: z.boolean(),
   author: actorSchema,
@@ -39,6 +40,7 @@ const commentSchema = z.object({
 const eventSchema = z.object({ createdAt: time, actor: actorSchema, label: z.object({ name: z.string() }).optional() });
 
 const issueSchema = z.object({
+  id: z.string().nullish(),
   number: z.int(),
   title: z.string(),
   body: z.string(),
@@ -76,11 +78,12 @@ const EVENT = `createdAt actor ${ACTOR}`;
 
 /** The selections that a caller can add to the title, body, state and author. */
 const FIELDS = {
+  id: 'id',
   subIssues: `subIssues${RELATIONS}`,
   blockedBy: `blockedBy${RELATIONS}`,
   closedByPullRequestsReferences: `closedByPullRequestsReferences(first: ${PAGE_SIZE}) { nodes { number state } }`,
   reopened: 'timelineItems(last: 1, itemTypes: [REOPENED_EVENT]) { nodes { ... on ReopenedEvent { createdAt } } }',
-  comments: `comments(last: ${PAGE_SIZE}) { nodes { body createdAt lastEditedAt isMinimized viewerDidAuthor author ${ACTOR} } }`,
+  comments: `comments(last: ${PAGE_SIZE}) { nodes { id body createdAt lastEditedAt isMinimized viewerDidAuthor author ${ACTOR} } }`,
   labels: `labels(first: ${PAGE_SIZE}) { nodes { name } }`,
   assignees: 'assignees(first: 10) { nodes { login isViewer } }',
   parent: `parent ${RELATION}`,

@@ -20,11 +20,14 @@ import type { NamedRun } from '../project/run.ts';
 import { checkOutsideRun } from '../record/own-work.ts';
 import { settingsOf } from '../record/settings.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
+import { tellIssuesOfRun } from '../result/issue-comments.ts';
 import { readRecordedPulls } from '../result/open-pulls.ts';
 import { withStore } from './ended-store.ts';
 import { hostLandingRun, planLandingRun } from './landing-run.ts';
 
 export interface LandOptions extends TryOptions {
+  /** False leaves the issues that get no pull request without a comment. Default: as when the run started. */
+  readonly comment?: boolean | undefined;
   /** Called before a run is started to resolve a conflict. May restrict that run, or throw to prevent it. */
   beforeAgent?(run: PlannedRun): Promise<PlannedRun>;
 }
@@ -48,13 +51,16 @@ export async function landEndedRun(run: NamedRun, options: LandOptions): Promise
   checkOutsideRun('land', id, context.environment);
   checkLandable(record);
   await warnOfIssueChanges(run, options.signal);
-  if (!landsAsPullRequest(settingsOf(context.project, record).worktrees ?? {}, options))
-    for (const warning of await listLocalLandingWarnings(run)) context.warn(warning);
+  const { worktrees } = settingsOf(context.project, record);
+  const isPullRequest = landsAsPullRequest(worktrees ?? {}, options);
+  if (!isPullRequest) for (const warning of await listLocalLandingWarnings(run)) context.warn(warning);
   const unlock = await takeRunLock(context, key);
   const folder = runFolderOf(context.project, key);
   const stop = watchStopRequest(folder, options.signal);
   try {
     const outcome = await landWithAgent(run, { ...options, signal: stop.signal });
+    if (isPullRequest && (options.comment ?? worktrees?.comment) !== false)
+      await tellIssuesOfRun(record, { ...context, signal: stop.signal });
     const isUndone = outcome.kind === 'empty' && outcome.backlog === 'undone';
     const isProposed = outcome.kind === 'proposed' && !outcome.items?.failures.length;
     if (hasLanded(outcome) || isProposed || isUndone) return landingOf(outcome);

@@ -20,6 +20,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
+import { type CommentContext, tellIssuesOfRun } from '../result/issue-comments.ts';
 import { RealHostPort } from './adapter/host-port.ts';
 import { releaseRun } from './clean-up.ts';
 import { takeRunLock } from './lock.ts';
@@ -84,6 +85,7 @@ export async function executeRun(
     await trial?.stop();
     const report = { ...hosted, ...(reportFile !== undefined && { page: { file: reportFile, openFilter } }) };
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
+    await tellIssues(run, report, { ...context, signal: stop.signal });
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     // A user who interrupts a run needs no notification of its end.
     await notifier?.end(stop.signal.aborted ? undefined : endOf(report));
@@ -120,6 +122,17 @@ async function takeOverTrial(
 function explainFailure(cause: unknown, { project }: RunContext): unknown {
   const standing = standingSwarm(project);
   return wasReplaced(standing) ? replacedError(standing) : cause;
+}
+
+/** Comments on the issues of a run that opens pull requests, whether or not it has opened any. */
+async function tellIssues(
+  { duty, settings: { worktrees } }: PlannedRun,
+  { landing, run }: RunReport,
+  context: CommentContext,
+): Promise<void> {
+  if (worktrees?.pullRequest === undefined || worktrees.comment === false) return;
+  // Only the pull request shows that a stand-in has the login of the user.
+  if (duty !== 'stand-in' || landing?.pullRequest !== undefined) await tellIssuesOfRun(run, context);
 }
 
 /**

@@ -24,7 +24,7 @@ import {
 } from '#definitions/task-file/project-keys.ts';
 import { lostCriteria } from '#definitions/task-file/run-goal.ts';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { hasItems } from '#domain/goal/goal.ts';
+import { hasItems, type PlannedCriterion } from '#domain/goal/goal.ts';
 import { wholeGoal } from '#domain/goal/specification.ts';
 import { TOP_DIRECTORY } from '#domain/task/directory.ts';
 import type { SandboxMode } from '#domain/task/sandbox.ts';
@@ -62,6 +62,7 @@ import { chooseClient, choosePlanner, type PlannerSource, plannerNotices, REQUES
 import { removeClientFiles } from './client-files.ts';
 import { coderAbilities } from './coder-abilities.ts';
 import type { GoalPlan, GoalRequest, PlanDraft, PlanningEvent } from './goal-plan.ts';
+import { reportIdlePlanner } from './idle-planner.ts';
 import { writeIssueFiles } from './issue-files.ts';
 import type { Backlog } from './issues.ts';
 import { readBacklog, withIssues, withoutPlan } from './issues.ts';
@@ -411,7 +412,8 @@ async function consult(
   const onSpent = (spent: Usage): void => recordPlanning(planning, spent, clarified?.goal ?? goal);
   // A custom agent needs `envFrom` for its API key. Only the project file's is used: the plan may not be trusted.
   const envFrom = isCustomExecutor(planner) ? (planning.projectKeys.envFrom ?? []) : [];
-  const asked = { ...format, ...conversation, ...texts, budget, envFrom, ask, onSpent, stallMs };
+  const onIdle = (items: readonly PlannedCriterion[]): Promise<void> => reportIdlePlanner(items, planning);
+  const asked = { ...format, ...conversation, ...texts, budget, envFrom, ask, onIdle, onSpent, stallMs };
   const { plan: changed, usage: used } = await askPlanner({ noun: 'plan', ...asked });
   const lost = changed.dropped.map(
     ({ id, keys }) => `the revision removed task ${id}, and with it your ${keys.join(', ')}`,

@@ -36,6 +36,13 @@ export interface GoalRequest extends PlanningKeys {
   readonly prPerItem?: boolean;
   /** Whether the run starts as soon as it is planned. It then needs a test command, and a sandbox if its agents do. */
   readonly willRun?: boolean;
+  /**
+   * Whether issues get comments before any run starts: the answers of a planner that writes no plan, and those that an earlier
+   * night has failed to write. Only for a run with a pull request that the user has confirmed already.
+   */
+  readonly comment?: boolean;
+  /** Where the run will send notifications. With `willRun`, a planner that finds no work sends one. Default: the project's key. */
+  readonly notify?: string;
   /** The executor of the tasks, which the file then names. Default: the installed client. */
   readonly executor?: ExecutorName;
   /** The model of the tasks, and of a planner with the same executor. */

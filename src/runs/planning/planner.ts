@@ -75,6 +75,8 @@ export interface PlannerCall<Plan> extends PlannerRequest {
   accept(result: ExecutionResult): CheckedAnswer<Plan>;
   /** Asks the user the questions that `accept` has returned, and returns the next message. */
   ask?(questions: readonly string[]): Promise<string>;
+  /** Called before the planning fails because none of the `items` needs a task. */
+  onIdle?(items: readonly PlannedCriterion[]): Promise<void>;
   onEvent(event: PlanningEvent): void;
   /** Receives the usage of all calls when the conversation ends, also by an error or an interrupt. */
   onSpent(usage: Usage): void;
@@ -144,7 +146,7 @@ async function converse<Plan>(
     const checked = accept(result);
     if ('plan' in checked) return checked.plan;
     if ('refusal' in checked || 'noPlanReason' in checked)
-      throw new SwarmError('PLANNING_FAILED', whyNoPlan(checked, noun), present({ usage }));
+      throw new SwarmError('PLANNING_FAILED', await endWithoutPlan(checked, conversation), present({ usage }));
     const remainingMs = Math.max(1, state.timeoutMs - result.durationMs);
     state = { ...state, attempt: state.attempt + 1, timeoutMs: remainingMs, usage };
     if ('questions' in checked) {
@@ -168,8 +170,14 @@ async function converse<Plan>(
   }
 }
 
-function whyNoPlan(answer: { readonly refusal: string } | { readonly noPlanReason: string }, noun: string): string {
-  return 'refusal' in answer ? answer.refusal : `the planner wrote no ${noun}${quote('It said', answer.noPlanReason)}`;
+/** Reports the items of an answer that has no task for any, and returns why there is no plan. */
+async function endWithoutPlan(
+  answer: Extract<CheckedAnswer<never>, { refusal: string } | { noPlanReason: string }>,
+  { noun, onIdle }: Pick<PlannerCall<never>, 'noun' | 'onIdle'>,
+): Promise<string> {
+  if ('noPlanReason' in answer) return `the planner wrote no ${noun}${quote('It said', answer.noPlanReason)}`;
+  if (answer.idle !== undefined) await onIdle?.(answer.idle);
+  return answer.refusal;
 }
 
 /** The sum of two usages; undefined if neither was reported. */

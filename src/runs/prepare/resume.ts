@@ -45,6 +45,7 @@ export interface ResumeChoice {
 /** The options of a run that can change when it is resumed. */
 export type ResumeOptions = Pick<
   PlanOptions,
+  | 'comment'
   | 'compactEtcd'
   | 'executor'
   | 'follow'
@@ -73,7 +74,7 @@ export async function planResume(
   await checkHostable({ log, run }, context);
   const found = withExecutor(settingsOf(project, run), options, context);
   checkWorkspace(run, found, context);
-  const stored = withOutageLimit(withPrePush(found, options), options);
+  const stored = withOutageLimit(withOptOuts(found, options), options);
   const delivered = options.pr ? await withPullRequest(stored, run, context) : withoutPullRequest(stored, options);
   const settings = withFollow(delivered, options);
   await checkTargetCurrent(run, settings.worktrees && { ...settings.worktrees, into: run.into ?? undefined });
@@ -339,11 +340,12 @@ function withOutageLimit(settings: RunSettings, { outageLimitMs: given }: Resume
   return given === undefined ? settings : { ...settings, outageLimitMs: { ...settings.outageLimitMs, given } };
 }
 
-function withPrePush(settings: RunSettings, { prePush }: ResumeOptions): RunSettings {
+/** Adds `--no-comment` and `--no-pre-push`. Leaving one out does not revoke it. */
+function withOptOuts(settings: RunSettings, { comment, prePush }: ResumeOptions): RunSettings {
   const { worktrees } = settings;
-  return prePush === false && worktrees !== undefined
-    ? { ...settings, worktrees: { ...worktrees, prePush } }
-    : settings;
+  if (worktrees === undefined || (comment !== false && prePush !== false)) return settings;
+  const given = { ...(comment === false && { comment }), ...(prePush === false && { prePush }) };
+  return { ...settings, worktrees: { ...worktrees, ...given } };
 }
 
 function withoutPullRequest(settings: RunSettings, { pr }: ResumeOptions): RunSettings {

@@ -1,6 +1,6 @@
 import { ifSwarmError } from '#base/errors/errors.ts';
-import type { TaskSpec } from '#domain/commands/command.ts';
 import { type FilterSource, openFilter } from '#work/checks/held/filter.ts';
+import type { Handover } from '#work/checks/held/known-secrets.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunStore } from './run-store.ts';
@@ -8,7 +8,7 @@ import type { RunStore } from './run-store.ts';
 /** The filter for what leaves this machine about a run. `run` is its store, or its tasks where the log may be unavailable. */
 export function outgoingFilter(
   { cwd, environment }: Pick<RunContext, 'cwd' | 'environment'>,
-  run: Pick<RunStore, 'spec' | 'tasks'> | readonly TaskSpec[],
+  run: Pick<RunStore, 'spec' | 'tasks'> | Handover['tasks'],
   repository: string | undefined,
 ): FilterSource {
   return async () => {

@@ -175,6 +175,8 @@ const schema = z.object({
       ),
       /** Set if each item gets a pull request of its own. */
       prPerItem: z.exactOptional(z.literal(true)),
+      /** False if the run writes no comments on issues. */
+      comment: z.exactOptional(z.boolean()),
       /** False if the user's pre-push hook does not run for the pull request. */
       prePush: z.exactOptional(z.boolean()),
       withBase: z.exactOptional(

@@ -37,6 +37,8 @@ export interface WorktreeOptions extends KeyOptions {
   readonly noRemote?: boolean;
   /** Leave the result on its branch, even if a file has `into` or `pr`. */
   readonly noInto?: boolean;
+  /** False leaves the issues that get no pull request without a comment. */
+  readonly comment?: boolean;
   /** False skips the user's pre-push hook for the pull request. */
   readonly prePush?: boolean;
   /** Also land or publish the commits of the checkout that the target lacks when the run starts. */
@@ -142,6 +144,7 @@ export async function planWorktrees(
       continues: [],
       ...present({
         branch,
+        comment: options.comment === false ? false : undefined,
         directory,
         existingTarget,
         prePush,

@@ -49,6 +49,7 @@ const SCHEMAS = {
     maxTurns: z.int().min(1).max(MAX_TURNS),
     budget,
     ...shapeOf('api'),
+    comment: z.boolean(),
     prePush: z.boolean(),
     withBase: z.boolean(),
     verifyJobs: z.int().min(1).max(MAX_VERIFY_JOBS),
@@ -60,7 +61,14 @@ const SCHEMAS = {
   grant: decision.extend({ scope: z.enum(GRANT_SCOPES) }),
   revert: z.strictObject({ signal }),
   follow: z.strictObject({ budget, followBots: z.array(text), hardBudget: z.boolean(), notify, signal }),
-  land: z.strictObject({ into: text, pr: z.boolean(), prePush: z.boolean(), withBase: z.boolean(), signal }),
+  land: z.strictObject({
+    comment: z.boolean(),
+    into: text,
+    pr: z.boolean(),
+    prePush: z.boolean(),
+    withBase: z.boolean(),
+    signal,
+  }),
 };
 
 /** @throws SwarmError BAD_INPUT that names each invalid or unknown option. */
@@ -94,14 +102,14 @@ export function sourceOf(plan: string | TaskPlan, cwd: string, name = 'plan'): P
 
 export function planOptionsOf(options: RunPlanOptions, cwd: string): PlanOptions {
   const { agentFiles, agents, executor, leaseMs, maxTurns, model, workers } = options;
-  const { budget: { maxCostUsd, maxTokens } = {}, prePush, verifyJobs, withBase } = options;
+  const { budget: { maxCostUsd, maxTokens } = {}, comment, prePush, verifyJobs, withBase } = options;
   // A function replaces the executor of every worker, including one that its agent file names.
   const name: ExecutorName | undefined = typeof executor === 'function' ? 'command' : executor;
   return {
     ...BOOTSTRAP_DEFAULTS,
     ...present({ agents, maxTurns, model, verifyJobs }),
     ...present({ agentFile: agentFiles?.map((file) => resolve(cwd, file)), executor: name, worker: workers }),
-    ...present({ lease: leaseMs, prePush, withBase }),
+    ...present({ comment, lease: leaseMs, prePush, withBase }),
     ...present({ budgetTokens: maxTokens, budgetUsd: maxCostUsd && microsOf(maxCostUsd) }),
     ...readOptions('api', options),
   };

@@ -65,6 +65,8 @@ export interface RunPlanOptions
   /** Assigned to the workers round-robin. Default: your trusted `raft-manager`, or `coder` for worktrees; else the packaged one. */
   readonly agentFiles?: readonly string[];
   readonly budget?: RunBudget;
+  /** False leaves the issues that get no pull request without a comment. */
+  readonly comment?: boolean;
   /** False skips the user's pre-push hook for a pull request. */
   readonly prePush?: boolean;
   /** Also land the commits that the run builds on and the target lacks. */
@@ -258,14 +260,15 @@ export interface Run {
 
   /**
    * Verifies the result of a finished or cancelled run in a clean checkout, and merges it into `into` or opens a pull request.
-   * Default: the `into` of the run, else the branch that is checked out. `signal` aborts `verify`. `prePush` and `withBase`
-   * override those of the plan.
+   * Default: the `into` of the run, else the branch that is checked out. `signal` aborts `verify`. `comment`, `prePush` and
+   * `withBase` override those of the plan.
    *
    * @throws SwarmError WRONG_STATE with the cause if it does not land; BAD_INPUT for an invalid branch.
    */
   land(options?: {
     readonly into?: string;
     readonly pr?: boolean;
+    readonly comment?: boolean;
     readonly prePush?: boolean;
     readonly withBase?: boolean;
     readonly signal?: AbortSignal;

@@ -57,6 +57,7 @@ const hosting = {
 const landing = z.strictObject({
   into: text.exactOptional(),
   pr: z.boolean().exactOptional(),
+  comment: z.boolean().exactOptional(),
   prePush: z.boolean().exactOptional(),
   withBase: z.boolean().exactOptional(),
 });

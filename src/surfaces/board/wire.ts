@@ -268,6 +268,8 @@ export interface LandRequest {
   readonly into?: string;
   /** Open a pull request instead of merging. */
   readonly pr?: boolean;
+  /** False leaves the issues that get no pull request without a comment. */
+  readonly comment?: boolean;
   /** False skips the user's pre-push hook for a pull request. */
   readonly prePush?: boolean;
   /** Also land the commits that the run builds on and the target lacks. */

@@ -21,6 +21,11 @@ export function prePushOption(): Option {
   return new Option('--no-pre-push', 'do not run your pre-push hook for a pull request');
 }
 
+/** `--no-comment`. */
+export function commentOption(): Option {
+  return new Option('--no-comment', 'with --pr: do not comment on the issues that get no pull request');
+}
+
 /** Stored as `noRemote`, because `remote` is a name. */
 function noRemoteOption(): Option {
   const option = new Option('--no-remote', 'stay on this machine, even if a file has `remote`').conflicts('remote');
@@ -33,6 +38,7 @@ export function withWorktrees(command: Command): Command {
   withKeyFlags(command, [...runKeys, 'tester'])
     .addOption(noRemoteOption())
     .addOption(prePushOption())
+    .addOption(commentOption())
     .option('--with-base', 'also land or publish the commits of the current branch that the target lacks')
     .option('--worktrees <directory>', 'parent directory of the worktrees (default: <repository>.worktrees)')
     .option(

@@ -70,6 +70,7 @@ const WITH_RESUME: readonly string[] = [
   'report',
   'budgetTokens',
   'budgetUsd',
+  'comment',
   'compactEtcd',
   'executor',
   'follow',

@@ -28,7 +28,7 @@ import { checkReportFile, verboseOption, withRunFlags } from '../run-flags.ts';
 import { type RunFlags, startRun } from '../run-in-terminal.ts';
 import { claimantName } from '../task-requests.ts';
 import { historyLines, runTable } from '../view/runs.ts';
-import { prePushOption } from '../worktree-options.ts';
+import { commentOption, prePushOption } from '../worktree-options.ts';
 import { followCommand } from './runs-follow.ts';
 
 const RUN = 'run id, or a unique prefix';
@@ -76,6 +76,7 @@ export function defineLand(command: Command): Command {
     .option('--into <branch>', "branch to land on (default: the run's pull request or target, or the current branch)")
     .option('--pr', 'push the result and open or update a pull request on GitHub or GitLab; --into sets its base')
     .addOption(prePushOption())
+    .addOption(commentOption())
     .option('--with-base', 'also land the commits that the run builds on and the target lacks')
     .option('--no-with-base', 'land only the work of the tasks, even if the run was started with --with-base')
     .action(landRun);
@@ -105,6 +106,7 @@ function resumeCommand(): Command {
     .option('--pr', 'push the result and open or update a pull request on GitHub or GitLab')
     .option('--no-pr', 'open no pull request, even if a file asks for one')
     .addOption(prePushOption())
+    .addOption(commentOption())
     .action(resumeRun);
   withKeyFlags(command, ['follow', 'outageLimit']);
   for (const option of [...budgetOptions(), compactOption()]) command.addOption(option);
@@ -168,7 +170,7 @@ async function cancelAction(name: string | undefined, options: ReachOptions): Pr
 
 async function landRun(
   name: string | undefined,
-  options: ReachOptions & Pick<LandOptions, 'into' | 'pr' | 'prePush' | 'withBase'>,
+  options: ReachOptions & Pick<LandOptions, 'comment' | 'into' | 'pr' | 'prePush' | 'withBase'>,
 ): Promise<void> {
   const { landEndedRun } = await import('#runs/act/land-ended.ts');
   const project = await projectToChange(options);
@@ -179,7 +181,8 @@ async function landRun(
     const { into, lines, pullRequest, result, setup } = await landEndedRun(run, {
       into: options.into,
       pr: options.pr,
-      // It is true unless the flag is given, which must not override the setting of the run.
+      // These are true unless their flag is given, which must not override the setting of the run.
+      comment: options.comment ? undefined : false,
       prePush: options.prePush ? undefined : false,
       withBase: options.withBase,
       signal: interrupts.signal,

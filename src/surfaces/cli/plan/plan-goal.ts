@@ -39,15 +39,17 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   if (checks === undefined) return;
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
-  const { from, issue, label, limit, prPerItem, trustLabel, withBase } = given;
+  const { from, issue, label, limit, notify, prPerItem, trustLabel, withBase } = given;
   const pr = wantsPullRequest(given) ?? (given.into === false ? false : undefined);
-  const request = present({ goal, from, issue, label, limit, pr, prPerItem, trustLabel, withBase, ...keys });
+  const request = present({ goal, from, issue, label, limit, notify, pr, prPerItem, trustLabel, withBase, ...keys });
   const claims: (() => void)[] = [];
   let night: NightStart | undefined;
   const beforePlanning = await nightBeforePlanning(file.invocation, (begun) => {
     night = begun;
   });
-  const planning: GoalRequest = { ...request, beforePlanning, onClaim: (release) => claims.push(release) };
+  // Only a night that the user has confirmed, and that opens pull requests, has `beforePlanning`.
+  const comment = beforePlanning !== undefined && given.comment !== false;
+  const planning: GoalRequest = { ...request, beforePlanning, comment, onClaim: (release) => claims.push(release) };
   try {
     await (given.run ? planAndRun(planning, file, () => night) : planAndSave(planning, file));
   } catch (error) {

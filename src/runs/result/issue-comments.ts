@@ -1,0 +1,86 @@
+/**
+ * Tells GitHub issues what has become of them, if no pull request does: at the end of a run, and after a planner that has found
+ * nothing to work on. The next night repeats it for the issues that wait, which makes up for a crash or a refusal.
+ */
+
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { parseIssueSource } from '#base/values/issue-source.ts';
+import { listText } from '#base/values/text.ts';
+import { isFixedItem } from '#domain/item/fixed.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
+import type { RunJson } from '#domain/run/run.ts';
+import { type CommentResult, commentOnIssuesOf } from '#integrations/forges.ts';
+import { isWorthComment } from '#integrations/issues/outcome-comment.ts';
+import { type Filter, openFilter } from '#work/checks/held/filter.ts';
+import type { Handover } from '#work/checks/held/known-secrets.ts';
+import { findRepository } from '#work/worktree/checkout/check.ts';
+import { loadAllowedKeys } from '../config/project-file.ts';
+import { writePauseOf } from '../prepare/follow-options.ts';
+import { listReadableRuns } from '../read/catalog.ts';
+import type { IssueRecords } from '../read/issue-records.ts';
+import { readCloneHistory } from '../read/issue-tries.ts';
+import type { RunContext } from '../record/context.ts';
+
+export type CommentContext = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project' | 'warn'> & {
+  readonly signal: AbortSignal;
+};
+
+const PERMISSION = 'a token needs write access to issues, in a workflow "issues: write"';
+
+/** Tells the issues of a run that has stopped their outcomes, except those that a later night has worked on. */
+export async function tellIssuesOfRun({ goal, id }: RunJson, context: CommentContext): Promise<void> {
+  if (context.signal.aborted || !goal?.items?.some((item) => item.source !== undefined && !isFixedItem(item, goal)))
+    return;
+  await tellLatestTries(({ run }) => run?.id === id, context);
+}
+
+/** Tells the issues that wait for news why they do, if this clone knows it and they have not been told. */
+export async function tellWaitingIssues(records: IssueRecords, context: CommentContext): Promise<void> {
+  const waiting = new Map(
+    records.values().flatMap((record) => (record.state === 'waits' ? [[record.source, record.issueTry] as const] : [])),
+  );
+  if (waiting.size === 0) return;
+  await tellLatestTries(({ source, startedAt }) => waiting.get(source)?.startedAt === startedAt, context);
+}
+
+/** Tells each issue the latest try of this clone at it, if `isSelected` accepts that. A failure is only a warning. */
+export async function tellLatestTries(
+  isSelected: (issueTry: IssueTry) => boolean,
+  context: CommentContext,
+): Promise<void> {
+  const { cwd, environment, signal, warn } = context;
+  const results: CommentResult[] = [];
+  try {
+    const all = (await readCloneHistory(context)).tries.toSorted((one, other) => one.startedAt - other.startedAt);
+    const latest = new Map(all.map((issueTry) => [issueTry.source, issueTry]));
+    const tries = [...latest.values()].filter((issueTry) => isWorthComment(issueTry) && isSelected(issueTry));
+    const options = { cwd, signal, pauseMs: writePauseOf(environment), onRetry: warn };
+    for (const [path, own] of Map.groupBy(tries, ({ source }) => parseIssueSource(source)?.path)) {
+      if (path === undefined) continue;
+      const writing = commentOnIssuesOf(path, own, { ...options, openFilter: () => openFilterFor(own, context) });
+      for await (const result of writing) results.push(result);
+    }
+  } catch (error) {
+    if (!(error instanceof SwarmError)) throw error;
+    warn(`cannot comment on the issues: ${error.message}; the next night tries again`);
+  }
+  const names = (some: readonly CommentResult[]): string =>
+    listText(
+      some.map(({ number }) => `#${number}`),
+      10,
+    );
+  const added = results.filter(({ kind }) => kind === 'added');
+  if (added.length > 0) warn(`commented on ${names(added)}`);
+  const refused = results.filter((result) => result.kind === 'refused');
+  for (const [reason, some] of Map.groupBy(refused, (result) => result.reason))
+    warn(`cannot comment on ${names(some)}: ${reason}; ${PERMISSION}. To write no comments, pass --no-comment`);
+}
+
+/** The outgoing filter, with the secrets of the project file and of the runs that have made the `tries`. */
+async function openFilterFor(tries: readonly IssueTry[], context: CommentContext): Promise<Filter> {
+  const ids = new Set(tries.map(({ run }) => run?.id));
+  const tasks: Handover['tasks'][number][] = [(await loadAllowedKeys(context).catch(ifSwarmError)) ?? {}];
+  for (const { log, run } of await listReadableRuns(context))
+    if (ids.has(run.id)) for (const { id } of await log.tasks(run.id)) tasks.push((await log.spec(id)) ?? {});
+  return openFilter(await findRepository(context.cwd), { environment: context.environment, tasks });
+}
