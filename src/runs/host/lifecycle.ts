@@ -21,6 +21,7 @@ import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
 import { type CommentContext, tellIssuesOfRun } from '../result/issue-comments.ts';
+import { endTimeOf, withinTimeLimit } from '../record/time-limit.ts';
 import { RealHostPort } from './adapter/host-port.ts';
 import { releaseRun } from './clean-up.ts';
 import { takeRunLock } from './lock.ts';
@@ -68,7 +69,7 @@ export async function executeRun(
         ? undefined
         : openNotifier(notify, { run: basename(run.file ?? run.name), items, openFilter, warn: context.warn });
     const common = { ...options, onEvent: host.onEvent, signal: stop.signal };
-    const halted = whenAborted(host.haltSignal, returned.signal);
+    const halted = whenAborted(withinTimeLimit(host.haltSignal, context.timeLimit, endTimeOf), returned.signal);
     const port = new RealHostPort({ ...common, context, halted, keep, trial, ...present({ notify, reportFile }) });
     const hosted = await hostRun(await withForgeLogin(run, context.warn), {
       ...common,
@@ -76,6 +77,7 @@ export async function executeRun(
       machine: machineName(),
       notifier,
       port,
+      timeLimit: context.timeLimit,
       warn: context.warn,
       onEvent(event) {
         port.record(event);

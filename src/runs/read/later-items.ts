@@ -56,9 +56,8 @@ export function withLaterNights(run: RunJson, runs: readonly RunJson[]): RunJson
     if (taken !== undefined && takesFollowUp(item)) return { run: taken.night.id, ...taken.later };
     const [latest] = own;
     if (latest === undefined) return item;
-    const { later, night } = latest;
-    const pullRequest = night.pulls === undefined ? pullRequestOf(night) : later.pullRequest;
-    return { ...item, laterAttempt: { run: night.id, ...present({ pullRequest }) } };
+    const pullRequest = latest.night.pulls === undefined ? pullRequestOf(latest.night) : latest.later.pullRequest;
+    return { ...item, laterAttempt: { run: latest.night.id, ...present({ pullRequest }) } };
   });
   return { ...run, goal: { ...goal, items } };
 }

@@ -82,6 +82,7 @@ const WITH_RESUME: readonly string[] = [
   'sandbox',
   'sandboxHosts',
   'tester',
+  'timeLimit',
   'verbose',
 ] satisfies (keyof Flags)[];
 
