@@ -82,6 +82,7 @@ export const START_KEYS = [
   'pr',
   'prPerItem',
   'forge',
+  'branchPrefix',
   'follow',
   'followBots',
   'remote',

@@ -141,6 +141,12 @@ export const FILE_ONLY = {
     description: 'The service on which `pr` opens its pull request.',
     page: 'reference/landing.md#merge-requests-on-gitlab',
   },
+  branchPrefix: {
+    type: types.BRANCH_PREFIX,
+    default: '`raft/`',
+    description: 'What replaces `raft/` in the name of a branch that is pushed for a pull request.',
+    page: 'reference/landing.md#where-the-branch-goes',
+  },
   follow: {
     type: types.BOOLEAN,
     default: '`false`',

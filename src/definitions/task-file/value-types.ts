@@ -184,6 +184,20 @@ export const ID: ValueType<string> = {
   },
 };
 
+/** The start of a name that git accepts for a branch, and a shell without quotes. See git-check-ref-format(1). */
+const BRANCH_START = /^(?!refs\/|.*(?:\.\.|\/\/|\/\.|\.lock\/))\w[\w./-]{0,99}$/;
+
+export const BRANCH_PREFIX: ValueType<string> = {
+  name: 'the start of a branch name, up to 100 of `A-Z a-z 0-9 . _ - /`',
+  schema: { type: SCALAR, pattern: BRANCH_START.source, patternErrorMessage: 'Expected the start of a branch name.' },
+  form: { kind: 'text' },
+  read({ key, value }, problems) {
+    if (value.kind === 'scalar' && BRANCH_START.test(value.text)) return value.text;
+    const rule = 'the start of a branch name, such as "feature/", from A-Z a-z 0-9 . _ - /';
+    return reject(value, `\`${key}\` must be ${rule}, got ${kindName(value)}`, problems);
+  },
+};
+
 /** Read as milliseconds. */
 export const DURATION: ValueType<number, number | string> = {
   name: `seconds, or a number with \`ms\`, \`s\`, \`m\` or \`h\`; up to ${MAX_TIMEOUT_MS / 86_400_000} days`,

@@ -5,9 +5,11 @@ import {
   gitAt,
   isAncestor,
   isMergedInto,
+  isRemoteNameOf,
   isResultBranch,
   type RunPlace,
   resultBranch,
+  toRemoteBranch,
 } from '#work/git/place.ts';
 import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
@@ -78,7 +80,7 @@ async function currentLogin(gh: Tool): Promise<string> {
 export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<PullRequest> {
   const { confirm, place, plan, prePush, signal, tasks } = work;
   const { base, remote } = plan;
-  const branch = work.pull?.branch ?? resultBranch(place.run);
+  const branch = work.pull?.branch ?? toRemoteBranch(resultBranch(place.run), plan);
   let step = 'open a pull request';
   try {
     const repository = await findGithubRepository(gh);
@@ -143,7 +145,7 @@ async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }:
   }
 }
 
-/** The first open pull request whose head is a result branch that `commit` contains. */
+/** The first open pull request whose head is the run's own under an earlier prefix, or a result branch that `commit` contains. */
 async function findContinued(
   pulls: PullRequests,
   place: RunPlace,
@@ -151,6 +153,7 @@ async function findContinued(
 ): Promise<OpenPullRequest | undefined> {
   for await (const one of pulls.list()) {
     const { headRefName, headRefOid } = one;
+    if (isRemoteNameOf(resultBranch(place.run), headRefName)) return one;
     if (!isResultBranch(headRefName) || (await commitOf(place, headRefOid)) === undefined) continue;
     if (await isMergedInto(place, headRefOid, commit)) return one;
   }

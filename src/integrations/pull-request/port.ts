@@ -4,7 +4,10 @@ import type { RunPlace } from '#work/git/place.ts';
 import type { Work } from './description.ts';
 
 /** The forge, remote and base branch of a pull request, determined when the run starts. */
-export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']>;
+export type PullRequestPlan = NonNullable<RunWorktrees['pullRequest']> & {
+  /** The key `branchPrefix`. Each delivery reads it again, because it is the remedy for a refused push. */
+  readonly branchPrefix?: string | undefined;
+};
 
 export interface PullRequest {
   readonly url: string;

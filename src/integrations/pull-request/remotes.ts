@@ -2,6 +2,7 @@
 
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { lastValue } from '#base/shell/git-settings.ts';
+import { currentBranch } from '#work/git/branches.ts';
 import { gitAt, type RunPlace, settingsAt } from '#work/git/place.ts';
 import { toolNamed } from '../import/tool.ts';
 import type { PullRequestPlan } from './port.ts';
@@ -54,9 +55,12 @@ export async function baseRemoteFor(
   { forge, remote }: Pick<PullRequestPlan, 'forge' | 'remote'>,
 ): Promise<BaseRemote> {
   if (forge !== 'gitlab') return baseRemoteOf(place, remote);
-  const [[own], [parent]] = await Promise.all([addressesOf(place, remote), addressesOf(place, 'upstream')]);
-  const name = parent !== undefined && parent.host === own?.host ? 'upstream' : remote;
-  return { name, source: name };
+  const [own] = await addressesOf(place, remote);
+  for (const name of ['upstream', 'origin']) {
+    const [parent] = name === remote ? [own] : await addressesOf(place, name);
+    if (parent !== undefined && parent.host === own?.host) return { name, source: name };
+  }
+  return { name: remote, source: remote };
 }
 
 export interface Address {
@@ -116,15 +120,30 @@ function mayShareHost(...urls: readonly [string, string]): boolean {
   return !a.includes('.') || !b.includes('.') || a.includes(b) || b.includes(a);
 }
 
-/** `origin`, or else the first remote. @throws SwarmError BAD_INPUT if there is none. */
+/**
+ * The remote to which `git push` would push from the current branch; see `remote.pushDefault` in git-config(1). Without
+ * such a setting and without `origin`, it is the first remote.
+ *
+ * @throws SwarmError BAD_INPUT if there is none, or `remote.pushDefault` names none.
+ */
 export async function pushRemoteOf(repository: string): Promise<string> {
-  const remotes = (await gitAt({ repository }, ['remote'])).stdout.split('\n').filter((name) => name !== '');
-  const remote = remotes.includes('origin') ? 'origin' : remotes[0];
-  if (remote === undefined) {
-    throw new SwarmError(
-      'BAD_INPUT',
-      '--pr requires a remote on GitHub or GitLab; run "git remote add origin URL" or "gh repo create"',
-    );
+  const place = { repository };
+  const remotes = (await gitAt(place, ['remote'])).stdout.split('\n').filter((name) => name !== '');
+  const [settings, branch] = [await settingsAt(place), await currentBranch(place)];
+  const ofBranch = (key: string): string | undefined => branch && lastValue(settings, `branch.${branch}.${key}`);
+  const pushDefault = lastValue(settings, 'remote.pushdefault');
+  if (pushDefault && !remotes.includes(pushDefault)) {
+    const remedy = 'add it with "git remote add NAME URL", and run "git config remote.pushDefault NAME"';
+    throw new SwarmError('BAD_INPUT', `--pr requires that remote.pushDefault is the name of a remote; ${remedy}`);
   }
-  return remote;
+  // The clone of a fork tracks `upstream` to pull from it, and its user may not push there.
+  const tracked = ofBranch('remote') === 'upstream' && remotes.includes('origin') ? undefined : ofBranch('remote');
+  // The settings of a branch may also be `.`, or the URL of someone else's fork after `gh pr checkout`.
+  const candidates = [ofBranch('pushremote'), pushDefault, tracked, 'origin', ...remotes];
+  const remote = candidates.find((name) => name !== undefined && remotes.includes(name));
+  if (remote !== undefined) return remote;
+  throw new SwarmError(
+    'BAD_INPUT',
+    '--pr requires a remote on GitHub or GitLab; run "git remote add origin URL" or "gh repo create"',
+  );
 }

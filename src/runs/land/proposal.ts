@@ -4,10 +4,12 @@ import { undoesMergedWork } from '#domain/item/delivery.ts';
 import { pullRequestOf } from '#domain/run/run.ts';
 import type { Addition, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
-import { resultBranch } from '#work/git/place.ts';
+import { isRemoteNameOf, resultBranch, toRemoteBranch } from '#work/git/place.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
 import { lackedText } from '#work/worktree/result/base-commits.ts';
+import { readBranchPrefix } from '../config/forge.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
+import { settingsOf } from '../record/settings.ts';
 import { fetchBase, type NamedCommit } from '../result/landing-base.ts';
 import { continuedRuns, describedWork, describeItemPull, readResultWork } from '../result/result-work.ts';
 import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
@@ -40,11 +42,13 @@ export async function propose(
   const refusal = await whyNotProposed(options, isNew ? worktrees : {});
   if (refusal !== undefined) return { notices: [], value: await failedAt(isNew ? 'open' : 'add', refusal, options) };
   if (!isNew) return add(options, pullRequest);
+  const branchPrefix = await readBranchPrefix(options.context, settingsOf(options.context.project, run));
+  const plan = { ...pullRequest, branchPrefix };
   const work = worktrees.prPerItem && (await describedWork(options.context, store));
-  if (work?.goal?.items === undefined) return open(options, pullRequest, ending);
+  if (work?.goal?.items === undefined) return open(options, plan, ending);
   return proposeItems(options, {
     isFinal: ending === 'complete',
-    plan: pullRequest,
+    plan,
     work: { ...work, goal: work.goal },
   });
 }
@@ -63,7 +67,7 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
   const { context, signal, store, worktrees } = options;
   const { notices, value } = await tryHolding(options, async (held) => {
     const proposed = (await mayBeProposed(options)) ? await recordTarget(options) : {};
-    const { base = await fetchBase(worktrees, plan, signal), replaces } = proposed;
+    const { base = await fetchBase(worktrees, plan, signal), merged } = proposed;
     const run = await store.run();
     const runs = [run, ...(await held.work()).continued];
     const [url] = runs.flatMap((one) => pullRequestOf(one) ?? []);
@@ -82,13 +86,14 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     const baseCommits = await baseLackedBy(options, base);
     const remaining = await withoutReceivedItems(options, await describedWork(context, store), proposed);
     const described = { ...remaining, commitCount: await countCommits(options, base) };
-    return { kind: 'ready', baseCommits, baseTip: base?.commit, described, replaces } as const;
+    return { kind: 'ready', baseCommits, baseTip: base?.commit, described, merged } as const;
   });
   if (value.kind === 'proposed') return { notices, value };
   if (value.kind !== 'ready') return { notices, value: await failedAt('open', value, options) };
   if (signal.aborted) return { notices, value: await failedAt('open', INTERRUPTED, options) };
-  const { baseCommits, baseTip, described, replaces } = value;
+  const { baseCommits, baseTip, described, merged } = value;
   const { prePush, repository, root, run } = worktrees;
+  const ownBranch = `${plan.remote}/${toRemoteBranch(resultBranch(run), plan)}`;
   const place = { repository, root, run, head: (await store.queue())?.head };
   const included = baseCommits.length > 0 ? [`the result includes ${lackedText(baseCommits, plan.base)}`] : [];
   const { follow, result } = await store.run();
@@ -98,7 +103,7 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     baseTip,
     isFollowed: follow !== undefined,
     recordedUrl: result?.pullRequest ?? undefined,
-    replaces,
+    replaces: merged?.name === ownBranch ? merged.commit : undefined,
     place,
     plan,
     prePush,
@@ -138,7 +143,7 @@ async function workToDescribe(options: StepOptions, plan: PullRequestPlan): Prom
   const pull = earlier.flatMap(({ pulls = [] }) => pulls).find(({ branch }) => branch === plan.branch);
   if (pull !== undefined)
     return { ...(await describedWork(context, store)), pull: await describeItemPull(worktrees, pull) };
-  if (!continued.some((id) => resultBranch(id) === plan.branch)) return undefined;
+  if (!continued.some((id) => isRemoteNameOf(resultBranch(id), plan.branch ?? ''))) return undefined;
   const base = await fetchBase(worktrees, plan, signal);
   const [baseCommits, commitCount] = [await baseLackedBy(options, base), await countCommits(options, base)];
   return { ...(await describedWork(context, store)), baseCommits, commitCount };

@@ -9,7 +9,7 @@ import { type OwnPulls, ownPullsIn } from '#integrations/forges.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
 import type { PullChange } from '#views/landing-outcome.ts';
-import { itemBranch, resultBranch } from '#work/git/place.ts';
+import { itemBranch, resultBranch, toRemoteBranch } from '#work/git/place.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
 import { fetchBase } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
@@ -59,7 +59,7 @@ export async function planPullOrders(
     plan,
   });
   const chain = await readLog(worktrees, ['--first-parent', '--reverse', head, `^${origin.base}`]);
-  const facts = { ...work, chain: chain.map(({ id }) => id), isFinal, pulls, runId: run.id };
+  const facts = { ...work, chain: chain.map(({ id }) => id), isFinal, plan, pulls, runId: run.id };
   const { groups, withdrawn } = groupWork(facts);
   const known = [...pulls.keys()].filter((pull) => pull.url !== undefined || !withdrawn.includes(pull));
   if (recorded.length > 0) await store.recordPulls(known);
@@ -109,11 +109,11 @@ async function readStates(
 /** The order for a group that has passed. `taken` has the branches that are in use, and gains a new one. */
 function toOrder(
   { names, pulls: [before], reasons = [], trial }: PlacedGroup,
-  { goal, runId }: ResultFacts,
+  { goal, plan, runId }: ResultFacts & Pick<ProposedBacklog, 'plan'>,
   taken: Set<string>,
 ): PullOrder {
   const items = goal.items?.flatMap(({ id }) => (names.includes(id) ? id : [])) ?? [];
-  const stem = itemBranch(runId, items[0] ?? names[0] ?? '');
+  const stem = toRemoteBranch(itemBranch(runId, items[0] ?? names[0] ?? ''), plan);
   let branch = stem;
   for (let number = 2; taken.has(branch); number += 1) branch = `${stem}-${number}`;
   taken.add(before?.branch ?? branch);

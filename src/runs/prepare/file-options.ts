@@ -48,6 +48,7 @@ const REMEDIES: Readonly<Record<keyof StartFields, string>> = {
   pr: 'resume with --pr or --no-pr',
   prPerItem: 'start a new run',
   forge: 'set it in the project file, and resume with --pr',
+  branchPrefix: 'set it in the project file',
   follow: 'resume with --follow or --no-follow',
   followBots: 'pass --follow-bot to "raft-manager runs follow"',
   remote: 'start a new run',

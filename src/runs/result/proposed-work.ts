@@ -6,7 +6,7 @@ import { pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import { pullNumberIn } from '#integrations/import/proposal.ts';
 import { baseRemoteFor } from '#integrations/pull-request/remotes.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
-import { commitOf, isInAny, type RunPlace, resultBranch } from '#work/git/place.ts';
+import { commitOf, isInAny, type RunPlace, resultBranch, toRemoteBranch } from '#work/git/place.ts';
 import { fetchObjects, listRemote } from '#work/git/remote-refs.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
 import { hasLandedIn } from '#work/worktree/result/later-base.ts';
@@ -25,8 +25,8 @@ export interface ProposedWork {
   readonly base?: Recipient | undefined;
   /** The branch of the pull request, unless that is merged. */
   readonly open?: Recipient;
-  /** The tip of the run's own branch if that is merged, so that the next part may overwrite it. */
-  readonly replaces?: string | undefined;
+  /** The branch of the pull request if that is merged, so that the next part may overwrite it. */
+  readonly merged?: NamedCommit;
 }
 
 interface Request {
@@ -57,7 +57,7 @@ export async function readProposedWork(place: RunPlace, request: Request): Promi
   let tip: NamedCommit | undefined;
   // A later run pushes to the branch of the run that has opened the pull request.
   for (const { id } of runs.filter((run) => run.id === place.run || pullRequestOf(run) === url))
-    tip ??= await fetchPullBranch(place, { ...plan, branch: resultBranch(id) }, signal);
+    tip ??= await fetchResultBranch(place, id, request);
   const base = await fetchBase(place, plan, signal);
   const head = tip?.commit ?? (await fetchPullHead(place, url, request));
   const pushed = latest?.proposal && (await commitOf(place, latest.proposal.commit));
@@ -68,7 +68,21 @@ export async function readProposedWork(place: RunPlace, request: Request): Promi
   const found = { base: base && (await receive(base, isMerged ? head : undefined)) };
   if (tip === undefined) return found;
   if (!isMerged) return { ...found, open: await receive(tip, head) };
-  return tip.name.endsWith(`/${resultBranch(place.run)}`) ? { ...found, replaces: head } : found;
+  return { ...found, merged: tip };
+}
+
+/** The branch that the run `id` has pushed for its pull request, under whatever `branchPrefix` it had then. */
+async function fetchResultBranch(
+  place: RunPlace,
+  id: string,
+  { plan, signal }: Request,
+): Promise<NamedCommit | undefined> {
+  const usual = resultBranch(id);
+  const pattern = `refs/heads/${toRemoteBranch(usual, { branchPrefix: '*' })}`;
+  const listed = await listRemote(place, pattern, { remote: plan.remote, signal });
+  // A shared run also has the usual branch, for its machines.
+  const names = [...listed.keys()].map((ref) => ref.slice('refs/heads/'.length));
+  return fetchPullBranch(place, { ...plan, branch: names.find((name) => name !== usual) ?? usual }, signal);
 }
 
 /** Finds the `commits` that `branch` has. If it has taken the head `proposed` of the pull request, it has received all that was `pushed`. */

@@ -128,6 +128,8 @@ export interface TaskPlan extends WorkspaceKeys {
   readonly prPerItem?: boolean;
   /** The service on which `pr` opens its pull request. Default: `gitlab` for a host such as `gitlab.example.com`, otherwise `github`. */
   readonly forge?: 'github' | 'gitlab';
+  /** What replaces `raft/` in the name of a branch that is pushed for a pull request. Default: `raft/`. */
+  readonly branchPrefix?: string;
   /** Repairs and answers the pull request of `pr` until it is merged or closed; see `Run.follow`. */
   readonly follow?: boolean;
   /** The logins of the GitHub apps whose comments on a followed pull request reach an agent. */

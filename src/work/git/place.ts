@@ -74,7 +74,7 @@ export function isRemoteNameOf(branch: string, name: string): boolean {
  * Matches the name of a run's branch up to the end of the run's id. It accepts any `branchPrefix`, so that a change of that
  * key hides no pull request. Outside `raft/`, the digits with which `runName` ends an id tell the branch from a person's.
  */
-const RUN_IN_BRANCH = String.raw`(?:raft/[^/]+|.+-\d{4}-\d{4}-\d{6}(?:-\d+)?)`;
+export const RUN_IN_BRANCH = String.raw`(?:raft/[^/]+|.+-\d{4}-\d{4}-\d{6}(?:-\d+)?)`;
 const RESULT_BRANCH = new RegExp(`^${RUN_IN_BRANCH}/result$`);
 const ITEM_BRANCH = new RegExp(`^${RUN_IN_BRANCH}/item/[^/]+$`);
 

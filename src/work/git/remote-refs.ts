@@ -25,7 +25,7 @@ const MAX_REFS = 200;
 /** Git's exit code for an unknown option. */
 const USAGE_ERROR = 129;
 
-/** The commits of the remote's refs that match a full name or a pattern that ends with `*`, by full name. */
+/** The commits of the remote's refs that match a full name or a pattern with `*`, by full name. */
 export async function listRemote(
   place: RunPlace,
   pattern: string,
@@ -38,7 +38,7 @@ export async function listRemote(
   for (const line of answer.stdout.split('\n')) {
     const [commit = '', name] = line.split('\t');
     // A pattern also matches the end of a longer name.
-    if (name?.startsWith(pattern.replace(/\*$/, ''))) refs.set(name, commit);
+    if (name?.startsWith(pattern.replace(/\*.*/, ''))) refs.set(name, commit);
   }
   return refs;
 }

@@ -157,7 +157,7 @@ describe('the shape of the file', () => {
       why: 'something else at the top',
       text: 'version: 1\ntasks: [{id: a, run: x}]',
       told: [
-        '1:1: unknown key `version` in a task file; valid choices: `tasks`, `retries`, `workspace`, `directory`, `setup`, `verify`, `maxFileSize`, `into`, `history`, `batch`, `review`, `testChanges`, `checkChanges`, `testReport`, `goal`, `executor` and 34 more',
+        '1:1: unknown key `version` in a task file; valid choices: `tasks`, `retries`, `workspace`, `directory`, `setup`, `verify`, `maxFileSize`, `into`, `history`, `batch`, `review`, `testChanges`, `checkChanges`, `testReport`, `goal`, `executor` and 35 more',
       ],
     },
     {

@@ -3,8 +3,9 @@ import { expect, test, vi } from 'vitest';
 import { openPullRequest, planPullRequest } from '#integrations/github/pull-request.ts';
 import type { Tool } from '#integrations/import/tool.ts';
 import { titleOf } from '#integrations/pull-request/description.ts';
-import { baseRemoteOf } from '#integrations/pull-request/remotes.ts';
+import { baseRemoteFor, baseRemoteOf, pushRemoteOf } from '#integrations/pull-request/remotes.ts';
 import { fetchBase } from '#runs/result/landing-base.ts';
+import { isProposalBranch } from '#work/git/place.ts';
 import { TASK } from '../../../support/domain/ended-task.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { finish, read, startedRun, type TestRepository } from '../../../support/worktree/repository.ts';
@@ -66,6 +67,39 @@ test('a second run that begins with the work of the first continues its pull req
   });
   expect(open.slice(250).map(({ headRefName }) => headRefName)).toEqual(['raft/r1/result', 'raft/r3/result']);
   expect(tipOf('raft/r1/result')).toBe(repository.git('rev-parse', 'raft/r2/result'));
+});
+
+test('the result goes to the remote that git would push to, and the base stays in the project', async () => {
+  const { repository } = await withRemote();
+  for (const name of ['origin', 'upstream', 'tracked', 'default', 'own'])
+    repository.git('config', `remote.${name}.url`, `git@example.test:${name}/app.git`);
+  for (const { key, remote, value, why } of [
+    { why: 'a local upstream is no remote', key: 'branch.main.remote', value: '.', remote: 'origin' },
+    { why: 'a fork only pulls from upstream', key: 'branch.main.remote', value: 'upstream', remote: 'origin' },
+    { why: 'the tracked remote precedes origin', key: 'branch.main.remote', value: 'tracked', remote: 'tracked' },
+    { why: 'the default precedes that', key: 'remote.pushDefault', value: 'default', remote: 'default' },
+    { why: 'another branch does not count', key: 'branch.other.pushRemote', value: 'own', remote: 'default' },
+    { why: 'the branch precedes the default', key: 'branch.main.pushRemote', value: 'own', remote: 'own' },
+  ]) {
+    repository.git('config', key, value);
+    expect(await pushRemoteOf(repository.top), why).toBe(remote);
+  }
+  repository.git('remote', 'remove', 'upstream');
+  for (const forge of ['github', 'gitlab'] as const)
+    expect((await baseRemoteFor(repository.place, { forge, remote: 'own' })).name, forge).toBe('origin');
+  repository.git('config', 'remote.pushDefault', 'typo');
+  await expect(pushRemoteOf(repository.top)).rejects.toThrow('remote.pushDefault is the name of a remote');
+});
+
+test('`branchPrefix` names the branch, and a run keeps its pull request when that changes', async () => {
+  const { gh, open, repository, work } = await withRemote();
+  const place = { ...repository.place, run: 'plan-0102-2200-148207', head: repository.git('rev-parse', 'main') };
+  for (const branchPrefix of ['feature/bot-', undefined])
+    await openPullRequest(gh, { ...work, place, plan: { ...work.plan, branchPrefix } });
+  expect(open.map(({ headRefName }) => headRefName)).toEqual(['feature/bot-plan-0102-2200-148207/result']);
+  const ours = ['raft/r1/result', 'a/b/plan-0102-2200-148207-2/item/item-7', 'x-plan-0102-2200-148207/result'];
+  const theirs = ['feature/search/result', 'feature/cart/item/price', 'a/plan-0102-2200-148207/task/result'];
+  expect([...ours, ...theirs].filter(isProposalBranch)).toEqual(ours);
 });
 
 test('the head is pushed, and not the foreign commits of the result branch', async () => {
