@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { externalError } from '#base/errors/errors.ts';
 import type { PastPullFacts } from '#domain/item/issue-record.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import { isProposalBranch } from '#work/git/place.ts';
 import type { Comment } from '../forge.ts';
 import { ACTOR, type Authored, actorSchema, type Permissions } from '../import/github-access.ts';
@@ -11,12 +12,17 @@ import { queryRepository, type Repository, repositoryAt, sourceOfIssue } from '.
 import { pullNumberIn } from '../import/proposal.ts';
 import type { Tool } from '../import/tool.ts';
 import { listNamedIssues } from '../issues/references.ts';
+import { listPullTries, mayHaveLostRecord } from '../pull-request/described-tries.ts';
 import { commentsOf } from './comments.ts';
+import { readEarlierVersions } from './description-history.ts';
 import { COMMENTS, REVIEWS, THREAD_COMMENTS } from './queries.ts';
 
 export interface PastPull extends PastPullFacts {
-  /** Its description. Empty unless the user, a person with write access or an app with a branch in the repository has opened it. */
+  /** Whether the user, a person with write access or an app with a branch in the repository has opened it. */
+  readonly isTrusted: boolean;
+  /** Its description, and what it says about issues. Both are empty unless it is trusted. */
   readonly body: string;
+  readonly tries: readonly IssueTry[];
   /** GitHub's time, in ms. */
   readonly createdAt: number;
   /** The present tip of its base branch. */
@@ -32,7 +38,7 @@ interface Access {
 
 /** The most pull requests in one query. Each can have 10,000 comments in its threads, and GitHub allows 500,000 nodes. */
 const PULLS_PER_REQUEST = 10;
-/** How far back `listResultPulls` looks, and how many it returns. */
+/** How far back `listResultPulls` pages, and how many it takes from those pages. */
 const MAX_LISTED_PAGES = 5;
 const MAX_RESULT_PULLS = 100;
 
@@ -40,7 +46,7 @@ const lastOf = ({ field, selection }: Record<'field' | 'selection', string>): st
   `${field}(last: ${PAGE_SIZE}) { pageInfo { hasNextPage endCursor } nodes { ${selection} } }`;
 
 const THREADS = { field: 'reviewThreads', selection: `id path isResolved ${lastOf(THREAD_COMMENTS)}` };
-const SELECTION = `state body createdAt isCrossRepository viewerDidAuthor author ${ACTOR} baseRef { target { oid } }
+const SELECTION = `state body createdAt lastEditedAt headRefName isCrossRepository viewerDidAuthor author ${ACTOR} baseRef { target { oid } }
   ${[COMMENTS, REVIEWS, THREADS].map(lastOf).join(' ')}`;
 
 const threadSchema = z.object({
@@ -51,6 +57,8 @@ const pullSchema = z.object({
   state: z.enum(['OPEN', 'CLOSED', 'MERGED']),
   body: z.string(),
   createdAt: z.string().nullish(),
+  lastEditedAt: z.string().nullish(),
+  headRefName: z.string().nullish(),
   isCrossRepository: z.boolean(),
   viewerDidAuthor: z.boolean().catch(false),
   author: actorSchema.catch(null),
@@ -80,15 +88,34 @@ export async function readPastPulls(urls: readonly string[], access: Access): Pr
     }
   }
   await access.permissions.load([...pulls.values()].flatMap((pull) => [pull, ...listShown(pull).map(toAuthored)]));
-  return new Map([...pulls].map(([url, pull]) => [url, toPastPull(pull, access)]));
+  const edited = [...pulls].filter(
+    ([, one]) => one.lastEditedAt && isTrusted(one, access) && mayHaveLostRecord(one.body),
+  );
+  const versions = await readEarlierVersions(
+    edited.map(([url]) => url),
+    access,
+  );
+  return new Map(
+    [...pulls].map(([url, pull]) => [url, toPastPull({ ...pull, url, earlier: versions.get(url) }, access)]),
+  );
 }
 
-function toPastPull(pull: Pull, { permissions, repository }: Access): PastPull {
-  const { author, baseRef, body, createdAt, isCrossRepository, state } = pull;
-  const isTrusted = permissions.canWrite(pull) || (author?.__typename === 'Bot' && !isCrossRepository);
+function isTrusted(pull: Pull, { permissions }: Access): boolean {
+  return permissions.canWrite(pull) || (pull.author?.__typename === 'Bot' && !pull.isCrossRepository);
+}
+
+function toPastPull(
+  pull: Pull & { readonly url: string; readonly earlier: readonly string[] | undefined },
+  access: Access,
+): PastPull {
+  const { permissions, repository } = access;
+  const { baseRef, body, earlier = [], headRefName, state, url } = pull;
+  const createdAt = Date.parse(pull.createdAt ?? '') || 0;
+  const described = { url, createdAt, branch: headRefName ?? '', versions: [body, ...earlier] };
   const comments = listShown(pull).filter((comment) => permissions.canWrite(toAuthored(comment)));
   return {
-    ...{ state, body: isTrusted ? body : '', createdAt: Date.parse(createdAt ?? '') || 0 },
+    ...{ state, createdAt, isTrusted: false, body: '', tries: [] },
+    ...(isTrusted(pull, access) && { isTrusted: true, body, tries: listPullTries(described, repository.path) }),
     baseTip: baseRef?.target?.oid,
     comments: comments.map((one) => ({
       ...{ id: one.id, author: one.author.login, at: Date.parse(one.revision), hasReply: one.reply !== undefined },
@@ -112,31 +139,51 @@ function toAuthored({ author }: Comment): Authored {
   return { author, viewerDidAuthor: author.kind === 'viewer' };
 }
 
+const listedSchema = z.object({ number: z.int(), url: z.string(), headRefName: z.string() });
+type ListedPull = z.infer<typeof listedSchema>;
 const listSchema = z.object({
-  nodes: z.array(z.object({ number: z.int(), url: z.string(), headRefName: z.string() }).nullable()),
+  nodes: z.array(listedSchema.nullable()),
   pageInfo: z.object({ hasNextPage: z.boolean().nullish(), endCursor: z.string().nullish() }),
 });
 
 /**
- * The branches of the latest pull requests that are named like those of runs, by URL. Issues and pull requests are
- * numbered together, so the search ends at `oldestIssue`. Empty if the token may not read pull requests.
+ * The branches of the pull requests that are named like those of runs and may concern the `issues`, by URL and oldest first.
+ * Issues and pull requests are numbered together, so the search ends at the oldest issue. If that is too far back, the issues
+ * are asked which older pull requests mention them. Empty if the token may not read pull requests.
  *
  * @throws SwarmError as `queryRepository`
  */
-export async function listResultPulls(
-  oldestIssue: number,
-  { gh, repository }: Access,
-): Promise<ReadonlyMap<string, string>> {
-  const found: (readonly [string, string])[] = [];
-  let after: string | null = null;
-  for (let page = 0; page < MAX_LISTED_PAGES; page += 1) {
+export async function listResultPulls(issues: readonly number[], access: Access): Promise<ReadonlyMap<string, string>> {
+  const { gh, repository } = access;
+  const oldestIssue = Math.min(...issues);
+  const isOurs = ({ headRefName }: ListedPull): boolean => isProposalBranch(headRefName);
+  const found: ListedPull[] = [];
+  let [after, isComplete]: [string | null, boolean] = [null, false];
+  for (let page = 0; page < MAX_LISTED_PAGES && !isComplete; page += 1) {
     const query: string = `pullRequests(first: ${PAGE_SIZE}, after: ${JSON.stringify(after)}, orderBy: { field: CREATED_AT, direction: DESC }) {
       nodes { number url headRefName } pageInfo { hasNextPage endCursor } }`;
     const { data } = listSchema.safeParse((await queryRepository(gh, repository, query)).found?.pullRequests);
-    const pulls = nodesOf(data);
-    for (const { headRefName, url } of pulls) if (isProposalBranch(headRefName)) found.push([url, headRefName]);
-    if (!data?.pageInfo.hasNextPage || pulls.some(({ number }) => number < oldestIssue)) break;
-    after = data.pageInfo.endCursor ?? null;
+    found.push(...nodesOf(data).filter(isOurs));
+    isComplete = !data?.pageInfo.hasNextPage || nodesOf(data).some(({ number }) => number < oldestIssue);
+    after = data?.pageInfo.endCursor ?? null;
   }
-  return new Map(found.slice(0, MAX_RESULT_PULLS));
+  const older = isComplete && found.length <= MAX_RESULT_PULLS ? [] : await listMentioningPulls(issues, access);
+  const all = [...found.slice(0, MAX_RESULT_PULLS), ...older.filter(isOurs)];
+  return new Map(all.sort((one, other) => one.number - other.number).map(({ headRefName, url }) => [url, headRefName]));
+}
+
+const MENTIONS = `timelineItems(last: ${PAGE_SIZE}, itemTypes: [CROSS_REFERENCED_EVENT]) { nodes {
+  ... on CrossReferencedEvent { isCrossRepository source { ... on PullRequest { number url headRefName } } } } }`;
+const mentionSchema = z.object({ isCrossRepository: z.literal(false), source: listedSchema });
+const mentionsSchema = z.object({ timelineItems: z.object({ nodes: z.array(mentionSchema.nullable().catch(null)) }) });
+
+/** The pull requests of the repository that mention one of the `issues`, or did so before an edit. */
+async function listMentioningPulls(issues: readonly number[], { gh, repository }: Access): Promise<ListedPull[]> {
+  const pulls: ListedPull[] = [];
+  for await (const { error, found } of queryNumbered(gh, repository, MENTIONS, { numbers: issues })) {
+    if (found === undefined) throw error;
+    for (const issue of Object.values(found))
+      pulls.push(...nodesOf(mentionsSchema.safeParse(issue).data?.timelineItems).map(({ source }) => source));
+  }
+  return pulls;
 }

@@ -1,8 +1,10 @@
 /** Asks GitHub what has become of a pull request in which a run has fixed an issue. */
 
 import { z } from 'zod';
+import { findTryRecord, listRecordedTries } from '../issues/try-record.ts';
 import { fetchIssues, isReopenedAfter } from './github-issues.ts';
 import { queryRepository, repositoryAt } from './github-repository.ts';
+import { keyIn } from './source.ts';
 import type { Tool } from './tool.ts';
 
 /** The pull request of a run, and the wall clock in ms at which that run ended. */
@@ -39,7 +41,13 @@ async function readPullRequest(gh: Tool, url: string): Promise<PullRequest | und
 /** The numbers of the issues that a pull request has fixed, if it is closed unmerged; else undefined. @throws SwarmError as `queryRepository` */
 export async function readRejectedIssues(gh: Tool, url: string): Promise<readonly string[] | undefined> {
   const pull = await readPullRequest(gh, url);
-  return pull?.state === 'CLOSED' ? (pull.body.match(/(?<=Closes #)\d+/g) ?? []) : undefined;
+  if (pull?.state !== 'CLOSED') return undefined;
+  const record = findTryRecord(pull.body);
+  // Releases up to 0.11.0 wrote no record.
+  if (record === undefined) return pull.body.match(/(?<=Closes #)\d+/g) ?? [];
+  const { path } = repositoryAt(url);
+  const tries = listRecordedTries(record, { path, createdAt: 0, pullRequest: url });
+  return tries.flatMap(({ outcome, source }) => (outcome === 'fixed' && keyIn(path, source)) || []);
 }
 
 /** The state of a pull request, as it concerns one issue. */

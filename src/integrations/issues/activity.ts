@@ -2,25 +2,43 @@
 
 import { sha256Of } from '#base/shell/digest.ts';
 import type { IssueActivity } from '#domain/item/issue-mark.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { SelectedIssues } from '../import/github.ts';
 import { fetchIssues, type Issue, nodesOf } from '../import/github-issues.ts';
 import { sourceOfIssue } from '../import/github-repository.ts';
 import { listShownComments } from '../import/github-trust.ts';
+import { findRecordComments, listOwnComments } from './own-comments.ts';
+
+/** Those of the issues with these numbers that are not selected, with their state and comments. @throws SwarmError if GitHub fails. */
+export function fetchAwaitedIssues(
+  { gh, repository, selected }: SelectedIssues,
+  awaited: readonly number[],
+): Promise<readonly Issue[]> {
+  const open = new Set(selected.map(({ number }) => number));
+  const numbers = [...new Set(awaited)].filter((number) => !open.has(number));
+  return fetchIssues(gh, repository, { fields: ['stateReason', 'closedAt', 'reopened', 'comments'], numbers });
+}
+
+/** The tries that our comments on `issues` record. @throws SwarmError if GitHub fails. */
+export async function readCommentedTries(
+  { permissions, repository: { path } }: SelectedIssues,
+  issues: readonly Issue[],
+): Promise<readonly IssueTry[]> {
+  await permissions.load(issues.flatMap((issue) => [...findRecordComments(issue).keys()]));
+  return issues.flatMap((issue) => listOwnComments(issue, { path, permissions }).map(({ issueTry }) => issueTry));
+}
 
 /**
- * The activity of the selected issues, and the state of those with the numbers `awaited`, by source.
+ * The activity of the selected issues, and the state of the `others`, by source.
  *
  * @throws SwarmError if GitHub fails.
  */
 export async function readActivities(
   read: SelectedIssues,
-  awaited: readonly number[],
+  others: readonly Issue[],
 ): Promise<ReadonlyMap<string, IssueActivity>> {
-  const { gh, permissions, repository, selected } = read;
+  const { permissions, repository, selected } = read;
   await permissions.load(selected.flatMap(listShownComments));
-  const open = new Set(selected.map(({ number }) => number));
-  const numbers = [...new Set(awaited)].filter((number) => !open.has(number));
-  const others = await fetchIssues(gh, repository, { fields: ['stateReason', 'closedAt', 'reopened'], numbers });
   return new Map(
     [...selected, ...others].map((issue) => [sourceOfIssue(repository, issue.number), toActivity(issue, read)]),
   );

@@ -41,15 +41,20 @@ const entrySchema = z.object({
   of: z.string().optional(),
   /** The numbers of the issues that it waits for, since `account` may be cut before it names them. */
   awaits: z.array(z.int()).default([]),
+  /** Whether the pull request reverts the try. */
+  isRevert: z.boolean().default(false),
   commits: z.array(z.string().regex(/^[0-9a-f]{40,64}$/)).default([]),
 });
 
-/** The record of those `tries` that concern issues of the repository `path`, or '' if none does. They must have passed the outgoing filter. */
+/**
+ * The record of those `tries` that concern issues of the repository `path`, or '' if none does. Of several at one issue,
+ * the last counts. They must have passed the outgoing filter.
+ */
 export function formatTryRecord(tries: readonly IssueTry[], path: string): string {
-  const entries = tries.flatMap((issueTry) => {
-    const number = keyIn(path, issueTry.source) ?? '';
-    return /^\d+$/.test(number) ? [[number, toEntry(issueTry, MAX_ACCOUNT_CHARS / tries.length)] as const] : [];
-  });
+  const byKey = new Map(tries.map((issueTry) => [keyIn(path, issueTry.source) ?? '', issueTry]));
+  const latest = [...byKey].filter(([key]) => /^\d+$/.test(key));
+  const accountChars = MAX_ACCOUNT_CHARS / latest.filter(([, { account }]) => account !== '').length;
+  const entries = latest.map(([number, issueTry]) => [number, toEntry(issueTry, accountChars)] as const);
   if (entries.length === 0) return '';
   const whole = formatEntries(entries);
   if (whole.length <= MAX_RECORD_CHARS) return whole;
@@ -59,7 +64,8 @@ export function formatTryRecord(tries: readonly IssueTry[], path: string): strin
 }
 
 function toEntry(issueTry: IssueTry, accountChars: number): z.input<typeof entrySchema> {
-  const { account, commits, isCutShort, of, outcome, seen, startedAt } = issueTry;
+  const { account, commits, isCutShort, of, outcome, pendingRevert, seen, startedAt } = issueTry;
+  if (pendingRevert !== undefined) return { outcome: 'unfinished', startedAt, isRevert: true };
   const awaits = listAwaitedIssues(issueTry).map((source) => Number(source.split('#').at(-1)));
   return {
     ...{ outcome, startedAt, seen, of },
@@ -109,7 +115,14 @@ export function listRecordedTries(
       const outcome = pullRequest === undefined ? 'given-up' : 'fixed';
       return { ...place, outcome, startedAt: createdAt, account: '', commits: [], isUnreadable: true };
     }
-    const { awaits, ...fields } = known;
+    const { awaits, isRevert, ...fields } = known;
+    if (isRevert && pullRequest !== undefined)
+      return {
+        ...place,
+        ...fields,
+        pullRequest: undefined,
+        pendingRevert: { id: '', by: '', command: '', pullRequest },
+      };
     return { ...place, ...fields, needs: awaits.map((other) => `item-${other}`) };
   });
 }

@@ -1,11 +1,48 @@
-/** Reads from the description of a pull request what its run has done with each issue, for a clone that lacks the run. */
+/** Reads from a pull request what its run has done with each issue, for a clone that lacks the run. */
 
 import type { IssueOutcome, IssueTry } from '#domain/item/issue-try.ts';
 import { sourceOf } from '../import/source.ts';
+import { findTryRecord, listRecordedTries } from '../issues/try-record.ts';
 import { splitDescription } from './description.ts';
 
-/** Matches a row of the table of a closing message. The groups are `Closes `, the number of the issue, its commits, its mark and its reason. */
-const TABLE_ROW = /^\| (Closes )?#(\d+) \| ([0-9a-f, ]*) \| (?:[^|\\]|\\.)* \| (?:\*\*([^*\n]+)\*\* )?(.*) \|$/gm;
+interface DescribedPullRequest {
+  readonly url: string;
+  readonly branch: string;
+  /** GitHub's time, in ms. */
+  readonly createdAt: number;
+  /** Its description, and any earlier versions of that, newest first. */
+  readonly versions: readonly string[];
+}
+
+/**
+ * The tries at issues of the repository `path`. They come from the latest record, which an edit may have left only in an earlier
+ * version. Releases up to 0.11.0 wrote no record, so their rows are read. The last resort is the name of an item's branch.
+ */
+export function listPullTries(
+  { branch, createdAt, url, versions }: DescribedPullRequest,
+  path: string,
+): readonly IssueTry[] {
+  const record = versions.map(findTryRecord).find((one) => one !== undefined);
+  if (record !== undefined) return listRecordedTries(record, { path, createdAt, pullRequest: url });
+  const body = versions.find((version) => splitDescription(version).generated !== '');
+  if (body !== undefined) return listDescribedTries({ body, createdAt, url }, path);
+  const number = /\/item\/item-(\d+)(?:-\d+)?$/.exec(branch)?.[1];
+  if (number === undefined) return [];
+  const times = { startedAt: createdAt, endedAt: createdAt };
+  return [{ source: sourceOf(path, number), outcome: 'fixed', pullRequest: url, account: '', commits: [], ...times }];
+}
+
+/** Whether an edit may have removed what `listPullTries` reads from a description. One without issues never had a record. */
+export function mayHaveLostRecord(body: string): boolean {
+  const { generated } = splitDescription(body);
+  return findTryRecord(body) === undefined && (generated === '' || /#\d/.test(generated));
+}
+
+/**
+ * Matches a row of the table of a closing message. The groups are `Closes ` or what an edit has made of that, the number of the
+ * issue, its commits, its mark and its reason.
+ */
+const TABLE_ROW = /^\| ([A-Za-z :]+ )?#(\d+) \| ([0-9a-f, ]*) \| (?:[^|\\]|\\.)* \| (?:\*\*([^*\n]+)\*\* )?(.*) \|$/gm;
 
 /** Matches a row for an issue, as releases up to 0.10.0 wrote it. The groups are its mark, the number of an issue that it closes or of another, and its details. */
 const ROW = /^- (?:\*\*([^*\n]+)\*\* )?.*(?:Closes #(\d+)|\(#(\d+)\))$((?:\n {2}- .*)*)/gm;
@@ -20,7 +57,7 @@ const OUTCOMES: readonly (readonly [RegExp, IssueOutcome])[] = [
   [/^reverted/, 'reverted'],
 ];
 
-/** The tries at issues of the repository `path`. Their commits are abbreviated, and their time is that of the pull request. */
+/** The tries in the rows of a description. Their commits are abbreviated, and their time is that of the pull request. */
 export function listDescribedTries(
   { body, createdAt, url }: { readonly body: string; readonly createdAt: number; readonly url: string },
   path: string,

@@ -4,6 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import { namesChangedFiles } from '#domain/queue/queue-record.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { costText, type Usage } from '#domain/task/usage.ts';
@@ -22,8 +23,10 @@ import {
 } from '#views/task-rows.ts';
 import type { ReportedRun } from '#views/waiting-items.ts';
 import { sumOf } from '#views/whole-cost.ts';
+import { findTryRecord, formatTryRecord, listRecordedTries } from '../issues/try-record.ts';
 import { describeBacklog } from './backlog-description.ts';
 import { foldedBlock, headedBlock, markdownIn, Room } from './blocks.ts';
+import { listProposedTries } from './proposed-tries.ts';
 import { markdownCode, markdownText, titleText } from './text.ts';
 
 export interface Work {
@@ -45,6 +48,8 @@ export interface Work {
   readonly planning?: readonly Usage[];
   /** The pull request whose items alone are to be described. */
   readonly pull?: DescribedPull | undefined;
+  /** The tries of its runs at issues, oldest first, and those of other runs that it reverts. */
+  readonly tries?: readonly IssueTry[];
 }
 
 /** Delimits the generated part of the description, so that an update preserves text that users added. */
@@ -79,18 +84,25 @@ const MAX_UNFOLDED_TASKS = 10;
 export function bodyOf(work: Work, path: string, before = ''): string {
   const { above, below } = splitDescription(before);
   const kept = [...above].length + [...below].length;
-  const generated = bodyWithin(work, MAX_BODY_CHARS - kept, path);
+  const generated = bodyWithin(work, MAX_BODY_CHARS - kept, path, recordOf(work, path, before));
   if (kept + [...generated].length <= MAX_BODY_CHARS) return `${above}${generated}${below}`;
   const message = `the text that was added to the description has ${kept} characters, which leaves no room for the tasks within GitHub's limit of ${MAX_BODY_CHARS}; shorten it`;
   throw new SwarmError('LIMIT_EXCEEDED', message);
 }
 
-/** The generated part of the description, cut to `maxChars`. It closes no issue without `path`. */
-export function bodyWithin(work: Work, maxChars: number, path?: string): string {
-  const page = { room: new Room(maxChars - FRAME_CHARS), markup: markdownIn(path) };
+/** The record of the tries of `work`. It keeps those of `before` at other issues, whose runs this clone may lack. */
+function recordOf(work: Work, path: string, before: string): string {
+  const record = findTryRecord(before);
+  const earlier = record ? listRecordedTries(record, { path, createdAt: 0, pullRequest: '' }) : [];
+  return formatTryRecord([...earlier.filter(({ isUnreadable }) => !isUnreadable), ...listProposedTries(work)], path);
+}
+
+/** The generated part of the description, cut to `maxChars`. It closes no issue without `path`, and ends with `record`. */
+export function bodyWithin(work: Work, maxChars: number, path?: string, record = ''): string {
+  const page = { room: new Room(maxChars - FRAME_CHARS - record.length), markup: markdownIn(path) };
   const { goal } = work;
   const blocks = goal?.items === undefined ? taskBlocks(work, page) : backlogBlocks({ ...work, goal }, page);
-  return [MARKER, blocks.join('\n\n'), MARKER].join('\n');
+  return [MARKER, [...blocks, ...(record ? [record] : [])].join('\n\n'), MARKER].join('\n');
 }
 
 type Page = { readonly markup: Markup; readonly room: Room };

@@ -9,19 +9,26 @@ import {
   type PastPullFacts,
 } from '#domain/item/issue-record.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
+import { joinTries, withoutOutcome } from '#domain/item/recorded-tries.ts';
 import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
 import { Permissions } from '#integrations/import/github-access.ts';
 import { repositoryAt, sourceOfIssue } from '#integrations/import/github-repository.ts';
 import type { Tool } from '#integrations/import/tool.ts';
-import { listNeededIssues, readActivities } from '#integrations/issues/activity.ts';
+import {
+  fetchAwaitedIssues,
+  listNeededIssues,
+  readActivities,
+  readCommentedTries,
+} from '#integrations/issues/activity.ts';
 import { listNamedIssues } from '#integrations/issues/references.ts';
-import { listDescribedTries } from '#integrations/pull-request/described-tries.ts';
+import { findTryRecord } from '#integrations/issues/try-record.ts';
 import { describeStanding } from '#views/issue-standing.ts';
 import { commitOf } from '#work/git/place.ts';
 import { findGoneWork } from '#work/worktree/result/gone-work.ts';
 import type { ReadContext } from '../record/context.ts';
 import { type CloneHistory, readCloneHistory } from './issue-tries.ts';
+import { fetchPullCommits } from './pull-commits.ts';
 
 /** The records of issues, by number. */
 export type IssueRecords = ReadonlyMap<number, IssueRecord>;
@@ -44,13 +51,18 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   const { repository, selected } = read;
   if (selected.length === 0) return new Map();
   const { described, pulls } = await readPulls(read, history);
-  const all = [...history.tries, ...described];
-  const own = ofSelected(all, read);
-  const gone = await findGoneTries(own, pulls, request);
-  const awaited = [
-    ...own.flatMap(listAwaitedIssues).map((source) => Number(parseIssueSource(source)?.number)),
+  const commented = await readCommentedTries(read, selected);
+  const named = ofSelected([...history.tries, ...commented, ...described], read).flatMap(listAwaitedIssues);
+  const awaited = await fetchAwaitedIssues(read, [
+    ...named.map((source) => Number(parseIssueSource(source)?.number)),
     ...selected.flatMap((issue) => listNeededIssues(issue, read)),
-  ];
+  ]);
+  // A description is kept up to date, so it comes last and overrules a comment.
+  const all = joinTries(history.tries, [...commented, ...(await readCommentedTries(read, awaited)), ...described]);
+  const own = ofSelected(all, read);
+  const ended = own.filter(({ pullRequest = '', run }) => !run && pulls.get(pullRequest)?.state !== 'OPEN');
+  await fetchPullCommits(request, ended);
+  const gone = await findGoneTries(own, pulls, request);
   return findRecords(read, {
     tries: all.map((issueTry) => ({ ...issueTry, goneFrom: gone.get(issueTry) })),
     ...{ pulls, planners: history.planners, issues: await readActivities(read, awaited) },
@@ -80,20 +92,22 @@ export async function readTicketRecords(
   return new Map(sources.map((source) => [source, findIssueRecord(source, { tries, pulls })]));
 }
 
-/** The pull requests of the selected issues, and the tries of the runs that only their descriptions tell of. */
+/** The pull requests of the selected issues, and the tries that they tell of, oldest first. */
 async function readPulls(read: SelectedIssues, { tries, branches, pulls: own }: CloneHistory) {
   const { listResultPulls, readPastPulls } = await loadPastPulls();
-  const listed = await listResultPulls(Math.min(...read.selected.map(({ number }) => number)), read);
+  const listed = await listResultPulls(
+    read.selected.map(({ number }) => number),
+    read,
+  );
   const unknown = [...listed.keys()].filter((url) => !own.has(url));
   const known = ofSelected(tries, read).flatMap(listPullUrls);
   const pulls = new Map(await readPastPulls([...unknown, ...known], read));
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
-  const described = [...pulls].flatMap(([url, pull]): readonly IssueTry[] => {
-    const rows = unknown.includes(url) ? listDescribedTries({ ...pull, url }, read.repository.path) : [];
-    // A run records only its latest pull request. That of an earlier part adds its comments, but the run knows the outcomes.
-    const isOfOwnRun = branches.has(listed.get(url) ?? '');
-    return isOfOwnRun ? rows.map((row) => ({ ...row, outcome: 'unfinished', startedAt: 0 })) : rows;
+  const described = [...pulls].flatMap(([url, { body, tries: told }]) => {
+    const isOfOwnRun = own.has(url) || branches.has(listed.get(url) ?? '');
+    // Only a record identifies its tries, so that `joinTries` can prefer those of the run.
+    return isOfOwnRun && findTryRecord(body) === undefined ? told.map(withoutOutcome) : told;
   });
   return { described, pulls };
 }

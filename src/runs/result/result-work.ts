@@ -6,6 +6,7 @@ import type { GoalJson } from '#domain/goal/goal.ts';
 import { LANDING_SOURCE } from '#domain/goal/goal.ts';
 import { withRevertedItems } from '#domain/item/collect.ts';
 import { isInHistory, listMergedCommits } from '#domain/item/division.ts';
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import type { ItemPull } from '#domain/item/pulls.ts';
 import { checkKey } from '#domain/queue/check-key.ts';
@@ -16,12 +17,15 @@ import type { TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { resultMessages } from '#domain/task/user-messages.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
+import { readPlannings } from '#swarm/data-dir/plannings.ts';
 import type { DescribedPull } from '#views/closing/item-message.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { readMessages } from '#work/worktree/record/task-commits.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type CatalogEntry } from '../read/catalog.ts';
 import { readItemSubjects } from '../read/closing-message.ts';
+import { readCloneHistory, toCloneHistory } from '../read/issue-tries.ts';
+import { revertsInOf } from '../read/later-reverts.ts';
 import { mergedSpecs, type RunStore, readerOf } from '../read/run-store.ts';
 import { wholeCostOf } from '../read/whole-cost.ts';
 import type { ReadContext } from '../record/context.ts';
@@ -98,8 +102,23 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   return {
     ...{ goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices },
     subjects: await readItemSubjects(context, run, goal),
+    tries: await readDescribedTries(context, [...earlier.map((entry) => entry.run).reverse(), run], marked),
     planning: [run, ...earlier.map((entry) => entry.run)].map((one) => wholeCostOf(one).planning.usage),
   };
+}
+
+/** The tries of `runs`, which are oldest first, after those of other runs that they revert. `tasks` are those of all `runs`. */
+async function readDescribedTries(
+  context: ReadContext,
+  runs: readonly RunJson[],
+  tasks: readonly TaskJson[],
+): Promise<readonly IssueTry[]> {
+  const withTasks = runs.map((run) => ({ run, tasks: tasks.filter(({ runId }) => runId === run.id) }));
+  const { tries } = toCloneHistory(withTasks, readPlannings(context.project));
+  const others = runs.some(revertsInOf) ? (await readCloneHistory(context)).tries : [];
+  const reverted = others.filter(({ pendingRevert }) => tasks.some(({ id }) => id === pendingRevert?.by));
+  // A revert of their own work arrives with the same push.
+  return [...reverted, ...tries.flatMap((one) => (one.run ? { ...one, pendingRevert: undefined } : []))];
 }
 
 /** A pull request of items with the messages of its commits. */
