@@ -9,15 +9,17 @@ export interface Commit {
   /** The `GIT_AUTHOR_*` variables. Empty if git would not accept the stored author for a new commit. */
   readonly author: Readonly<Record<string, string>>;
   readonly message: string;
+  /** The trailers that git finds in the message, each as one line `KEY: VALUE`. */
+  readonly trailers: readonly string[];
 }
 
 /** A commit to write. Without `author`, the user is its author. */
-export type CommitDraft = Omit<Commit, 'id' | 'author'> & Partial<Pick<Commit, 'author'>>;
+export type CommitDraft = Omit<Commit, 'id' | 'author' | 'trailers'> & Partial<Pick<Commit, 'author'>>;
 
 /** The git settings that declare commit messages as UTF-8. We pass them so, whatever the user's editor writes. */
 export const UTF8_MESSAGES = ['i18n.commitEncoding=UTF-8'];
 
-const FIELDS = ['%H', '%T', '%P', '%an', '%ae', '%ad', '%B'];
+const FIELDS = ['%H', '%T', '%P', '%an', '%ae', '%ad', '%B', '%(trailers:only,unfold)'];
 
 /** The commits that these arguments of `git rev-list` select. */
 export async function listCommits(
@@ -31,12 +33,13 @@ export async function listCommits(
   const commits: Commit[] = [];
   // Git prints a line of its own before the fields of each commit.
   for (let at = 1; at < values.length; at += FIELDS.length + 1) {
-    const [id = '', tree = '', parents = '', name, email = '', date, message = ''] = values.slice(
+    const [id = '', tree = '', parents = '', name, email = '', date, message = '', block = ''] = values.slice(
       at,
       at + FIELDS.length,
     );
     const author = name && date ? { GIT_AUTHOR_NAME: name, GIT_AUTHOR_EMAIL: email, GIT_AUTHOR_DATE: `@${date}` } : {};
-    commits.push({ id, tree, parents: parents === '' ? [] : parents.split(' '), author, message });
+    const trailers = block.split('\n').filter((line) => line !== '');
+    commits.push({ id, tree, parents: parents === '' ? [] : parents.split(' '), author, message, trailers });
   }
   return commits;
 }

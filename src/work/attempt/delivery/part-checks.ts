@@ -71,7 +71,7 @@ export async function openPartChecks(
   const checkMessage = async (proposed: string, { marks, own, served }: Naming): Promise<Checked> => {
     const named = withTicketReferences(shortenPaths(proposed), items);
     let checked: Checked = '';
-    for (const form of listReferringForms(partMessage(named, { whole }), select(own))) {
+    for (const form of listReferringForms(partMessage(named, { items, whole }), select(own))) {
       const draft = withRefs(form, select(served));
       checked = (await runHooks?.(finalMessage(draft, marks))) ?? draft;
       if (typeof checked === 'string') break;

@@ -22,7 +22,7 @@ const MAX_MERGE_SUBJECT_CHARS = 100;
 /** Control characters, direction marks and invisible characters. The joiners inside emoji and words are allowed. */
 const HIDDEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u200B\u2060-\u206F\uFEFF\u{E0000}-\u{E007F}]/gu;
 const TASK_TRAILER = /^(\s*Raft-(?:Task|Start|Part|Needs))\s*:/i;
-const TRAILER = /^[A-Za-z][A-Za-z0-9-]*: \S/;
+const TRAILER = /^[A-Za-z0-9][A-Za-z0-9-]*: \S/;
 /** Matches a patch divider or a scissors line. Git ignores trailers below either. */
 const DIVIDER = /^(?:---(?:\s|$)|\S -{24} >8 -{24}$)/;
 const FENCE = /^\s*```/;
@@ -103,11 +103,24 @@ function firstSentence(prompt: string): string {
 /** One message for several commits, given oldest first: the first message, a list of the others, and all trailers. */
 export function combinedMessage(messages: readonly string[]): string | undefined {
   const parts = messages.map(splitTrailers).filter(({ text }) => text !== '');
-  const trailers = [...new Set(parts.flatMap((part) => part.trailers))];
-  // Gerrit rejects a commit with more than one Change-Id.
+  const block = formatTrailers(parts.flatMap((part) => part.trailers));
+  return paragraphs(...parts.map(({ text }, at) => (at === 0 ? text : `* ${text}`)), block) || undefined;
+}
+
+/** `message` with those of `added` that it lacks, other than task trailers. If it lacks none, it is unchanged. */
+export function withTrailers(message: string, added: readonly string[]): string {
+  const { text, trailers } = splitTrailers(message);
+  const valid = added.map(withoutControls).filter((line) => TRAILER.test(line) && !TASK_TRAILER.test(line));
+  const block = formatTrailers([...trailers, ...valid]);
+  return block === formatTrailers(trailers) ? message : paragraphs(text, block);
+}
+
+/** A block that has each of `trailers` once, and only the first `Change-Id`, because Gerrit rejects a commit with several. */
+function formatTrailers(trailers: readonly string[]): string {
   const changeId = trailers.find((line) => line.startsWith('Change-Id:'));
   const kept = trailers.filter((line) => line === changeId || !line.startsWith('Change-Id:'));
-  return paragraphs(...parts.map(({ text }, at) => (at === 0 ? text : `* ${text}`)), kept.join('\n')) || undefined;
+  const forms = Map.groupBy(kept, oneLine);
+  return Array.from(forms.values(), ([first]) => first).join('\n');
 }
 
 /** `message` with the trailers of the message that it replaces, such as a `Change-Id` that a hook has added. */
@@ -161,11 +174,25 @@ function refersTo(text: string, reference: string): boolean {
  * The message of one part of a task's commit, which has the message `whole`. It closes no issue, and has the trailers of the
  * whole, such as its attribution, except those that identify a commit or name an issue.
  */
-export function partMessage(proposed: string, { whole }: { readonly whole: string }): string {
+export function partMessage(
+  proposed: string,
+  { items, whole }: { readonly items?: readonly ReferencedItem[]; readonly whole: string },
+): string {
   const { text, trailers } = splitTrailers(withoutClosing(proposedMessage('', proposed) ?? ''));
   const own = trailers.filter((line) => !/^(?:Change-Id|[\w-]+-by):/i.test(line));
-  const shared = splitTrailers(whole).trailers.filter((line) => !/^(?:Change-Id|Refs):|#\d/i.test(line));
-  return paragraphs(text, [...new Set([...own, ...shared])].join('\n'));
+  const shared = splitTrailers(whole).trailers.filter((line) => isTransferable(line, items));
+  return paragraphs(text, formatTrailers([...own, ...shared]));
+}
+
+/**
+ * Whether a trailer also applies to a commit with more or less of the same work, so that it neither identifies its commit nor
+ * names an issue or one of `items`. If those are unknown, any `Refs:` may name one.
+ */
+export function isTransferable(trailer: string, items?: readonly ReferencedItem[]): boolean {
+  if (/^Change-Id:|#\d/i.test(trailer)) return false;
+  return (
+    !/^Refs:/i.test(trailer) || items?.some(({ reference }) => reference && refersTo(trailer, reference)) === false
+  );
 }
 
 /** The cleaned `message` with `trailer` as its only task trailer. */
@@ -202,12 +229,18 @@ export function cleanMessage(message: string): string {
     .trim();
 }
 
+/**
+ * Separates the trailers of a message that is in no commit yet. As for git, they are in its last paragraph, an indented line
+ * continues the one above, and other lines may be among them if one is a sign-off. Those lines join the text.
+ */
 function splitTrailers(message: string): { readonly text: string; readonly trailers: readonly string[] } {
   const text = cleanMessage(message);
   const at = text.lastIndexOf('\n\n');
-  const trailers = text.slice(at + 2).split('\n');
-  const isBlock = at >= 0 && trailers.every((line) => TRAILER.test(line));
-  return isBlock ? { text: text.slice(0, at), trailers } : { text, trailers: [] };
+  const entries = text.slice(at + 2).split(/\n(?![ \t])/);
+  const others = entries.filter((entry) => !TRAILER.test(entry));
+  const trailers = entries.filter((entry) => TRAILER.test(entry));
+  const isBlock = at >= 0 && (others.length === 0 || trailers.some((line) => line.startsWith('Signed-off-by: ')));
+  return isBlock ? { text: paragraphs(text.slice(0, at), others.join('\n')), trailers } : { text, trailers: [] };
 }
 
 function messageLines(text: string): readonly string[] {

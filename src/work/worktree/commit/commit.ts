@@ -37,9 +37,10 @@ import {
   listReferringForms,
   proposedMessage,
   withoutRepeatedTrailers,
+  withTrailers,
   withTrailersOf,
 } from './commit-message.ts';
-import { ownCommits, readCommits, rewriteCommits } from './own-commits.ts';
+import { noteTrailers, ownCommits, readCommits, rewriteCommits } from './own-commits.ts';
 import { type ReconcileOptions, reconcile } from './reconcile.ts';
 import { CHECKPOINT, gitFile, readReflog, setCheckpoint } from './reflog.ts';
 import { readStaged, restageRewritten } from './restage.ts';
@@ -94,7 +95,7 @@ const MAX_RECENT_SUBJECT_CHARS = 100;
  *
  * The message is the first of: the `COMMIT:` line of `output`; `commitMessage`; the last line of `output` after a
  * commit-msg hook has rejected a message; the message of an earlier round; those of the agent's commits; the title; the
- * start of the prompt; the id.
+ * start of the prompt; the id. It also gets the trailers of the agent's commits, unless a hook accepts it only without them.
  *
  * @throws SwarmError as `runGit` does.
  */
@@ -162,10 +163,12 @@ async function commitStaged(
   if (isPublished && !staged.needsCommit && state.pending === undefined) return { commit: tip };
   const shortenPaths = pathShortener(worktree.place.repository, process.env.HOME);
   const chosen = withTicketReferences(shortenPaths(chooseMessage({ ...options, state, earlier, own })), task.items);
+  const trailers = await noteTrailers(worktree, own);
+  const inherited = trailers.map((line) => withTicketReferences(shortenPaths(closingOnlyOwn(line, task)), task.items));
   const isUndone = await undoUnchecked(worktree, { own, trailer, message: chosen });
   const isAmended = !staged.needsCommit && own.length > 0 && !isUndone;
-  const forms = listReferringForms(chosen, listCommittedItems(task)).map((form) => finalMessage(form, trailer));
-  const { message, rejection } = await commitFirstAccepted(worktree, forms, { ...options, settings, isAmended });
+  const run = { ...options, settings, isAmended };
+  const { message, rejection } = await commitWithTrailers(worktree, { chosen, inherited, trailer }, run);
   if (rejection !== undefined) {
     const isAboutMessage = rejection.cause === 'message';
     const stored = (await readRecord(worktree.record))?.message;
@@ -175,7 +178,8 @@ async function commitStaged(
   }
   const replaced = isAmended ? own.at(-1) : undefined;
   const commit = await finishCommits(worktree, { given: message, known, replaced, settings, task, trailer, signal });
-  await changeRecord(worktree.record, { message: { commit, accepted: state.pending ?? state.accepted } });
+  const accepted = state.pending ?? state.accepted;
+  await changeRecord(worktree.record, { message: { commit, accepted, trailers: [...trailers] } });
   return { commit: (await hasWork(worktree, commit)) ? commit : undefined };
 }
 
@@ -301,6 +305,26 @@ interface CommitRun extends CommitOptions {
 interface HookRejection {
   readonly output: string;
   readonly cause: 'files' | 'message' | 'timeout';
+}
+
+/**
+ * Commits with the `chosen` message and the `inherited` trailers. No answer of the agent could remove those, so they are left
+ * out if the hooks accept the message only without them.
+ */
+async function commitWithTrailers(
+  worktree: Worktree,
+  { chosen, inherited, trailer }: Record<'chosen' | 'trailer', string> & { readonly inherited: readonly string[] },
+  run: Omit<CommitRun, 'message'>,
+): ReturnType<typeof commitFirstAccepted> {
+  const listForms = (message: string): readonly string[] =>
+    listReferringForms(message, listCommittedItems(run.task)).map((form) => finalMessage(form, trailer));
+  const whole = withTrailers(chosen, inherited);
+  const first = await commitFirstAccepted(worktree, listForms(whole), run);
+  if (first.rejection?.cause !== 'message' || whole === chosen) return first;
+  const second = await commitFirstAccepted(worktree, listForms(chosen), run);
+  if (second.rejection !== undefined) return first;
+  run.onOutput?.("a git hook rejected the message with the trailers of the agent's commits, so they are left out\n");
+  return second;
 }
 
 /** Commits with the first of the `forms` of a message that the hooks accept, or else returns their rejection of the last. */

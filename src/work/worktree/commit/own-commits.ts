@@ -26,6 +26,18 @@ export function ownCommits(worktree: TaskWorktree, range: readonly string[]): Pr
   return readCommits(worktree, [...range, '--not', ...others]);
 }
 
+/**
+ * Adds the trailers of the task's own `commits` to those in its record, and returns all. They outlast the commits, which may
+ * be undone before the task has one with its final message.
+ */
+export async function noteTrailers(worktree: TaskWorktree, commits: readonly Commit[]): Promise<readonly string[]> {
+  const state = (await readRecord(worktree.record))?.message;
+  const known = state?.trailers ?? [];
+  const trailers = [...new Set([...known, ...commits.flatMap((commit) => commit.trailers)])];
+  if (trailers.length > known.length) await changeRecord(worktree.record, { message: { ...state, trailers } });
+  return trailers;
+}
+
 interface RewriteOptions {
   readonly settings: CommitSettings;
   /** The message that a commit must have. */

@@ -30,7 +30,7 @@ import { combinedMessage } from './commit-message.ts';
 import { mergeInto, planTransfer, type Transfer } from './inherited.ts';
 import { leftBehind } from './left-behind.ts';
 import { forkOf, type Lineage, type Position, readLineage } from './lineage.ts';
-import { readCommits } from './own-commits.ts';
+import { noteTrailers, readCommits } from './own-commits.ts';
 import {
   attach,
   currentBranch,
@@ -270,15 +270,17 @@ class Rebuild {
     await writeConflicts(worktree, { ...record, incoming: undefined });
   }
 
-  /** Stores the combined message of the agent's commits that are left out, because it still describes the work. */
+  /** Stores the combined message and the trailers of the agent's commits that are left out, because they still describe the work. */
   async #keepMessages({ own }: Lineage): Promise<void> {
     const worktree = this.#worktree;
-    const state = (await readRecord(worktree.record))?.message ?? {};
-    if (own.length === 0 || state.accepted !== undefined) return;
+    if (own.length === 0) return;
     const [start] = await readCommits(worktree, ['-1', this.#position.checkpoint]);
     const commits = await readCommits(worktree, ['--no-walk=unsorted', ...own.toReversed()]);
-    const messages = commits.map(({ message }) => message).filter((message) => message !== start?.message);
-    await changeRecord(worktree.record, { message: { ...state, accepted: combinedMessage(messages) } });
+    const written = commits.filter(({ message }) => message !== start?.message);
+    await noteTrailers(worktree, written);
+    const state = (await readRecord(worktree.record))?.message ?? {};
+    const accepted = state.accepted ?? combinedMessage(written.map(({ message }) => message));
+    await changeRecord(worktree.record, { message: { ...state, accepted } });
   }
 
   async #noteBranch(): Promise<void> {

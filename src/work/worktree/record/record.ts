@@ -86,6 +86,8 @@ const recordSchema = z.object({
       accepted: z.string().optional(),
       /** A proposal that is not committed yet. */
       pending: z.string().optional(),
+      /** The trailers of the task's commits so far. See `noteTrailers`. */
+      trailers: z.array(z.string()).optional(),
       /** True if a commit-msg hook has rejected the last message. */
       isRejected: z.boolean().optional(),
     })

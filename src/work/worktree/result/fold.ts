@@ -9,7 +9,7 @@ import { Pauses } from '../../git/changes.ts';
 import type { Commit } from '../../git/commits.ts';
 import { isMergedInto, type RunPlace, refName } from '../../git/place.ts';
 import type { Tip } from '../../git/tree-merger.ts';
-import { amendedMessage } from '../commit/commit-message.ts';
+import { amendedMessage, isTransferable, withTrailers } from '../commit/commit-message.ts';
 import { type LogEntry, readLog, withRewrittenIds } from '../record/task-commits.ts';
 import { isUpdate } from './base-commits.ts';
 import { applyStep, type MergeTools, readSteps, withMerger } from './commit-steps.ts';
@@ -99,7 +99,10 @@ async function writeSteps(
     const tree = await applyStep({ checkout, merger }, tip.tree, step);
     const onto =
       merged[0] === undefined || work.some(({ commit }) => commit === former.id) ? undefined : commitOf(merged[0]);
-    const message = withRewrittenIds(chooseMessage(former, from, work), rewritten);
+    const message = withRewrittenIds(
+      withFoldedTrailers(chooseMessage(former, from, work), from.map(commitOf)),
+      rewritten,
+    );
     if (onto?.tree === tree && (await isMergedInto(checkout.place, tip.id, onto.id))) tip = onto;
     else if (parent === tip.id && tree === former.tree && message === former.message) tip = former;
     else tip = await merger.write({ ...former, message, parents: [tip.id, ...merged], tree });
@@ -107,6 +110,14 @@ async function writeSteps(
     rewritten.push({ from: former.id, to: tip.id });
   }
   return { groups, tip };
+}
+
+/** `message` with the trailers of all the `commits` that it stands for, such as the sign-off of a repair. */
+function withFoldedTrailers(message: string, commits: readonly Commit[]): string {
+  if (commits.length < 2) return message;
+  const trailers = commits.flatMap((commit) => commit.trailers).filter((line) => isTransferable(line));
+  const whole = withTrailers(message, trailers);
+  return whole === message ? message : amendedMessage(whole, message);
 }
 
 /** The message of `first`, or the latest that one of the commits `from` has given it for its items. */

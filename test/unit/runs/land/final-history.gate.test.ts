@@ -48,6 +48,8 @@ test('each item lands as one signed commit of the judged files, and the removed 
   });
   expect([night.history(), observe('main')], printed).toEqual([FOLDED, judged]);
   expect(git('log', '--format=raw', 'main~3..main').match(/^gpgsig/gm)).toHaveLength(3);
+  const helpers = git('log', '-1', '--format=%(trailers:key=Assisted-by,valueonly)', 'main~2');
+  expect(helpers.split('\n').sort()).toEqual(['feat: add', 'fix: repair']);
   expect(await listNamedCommits(night)).toEqual(git('rev-list', '--reverse', 'main~3..main').split('\n'));
   expect((await store.run()).goal).toMatchObject({ check: { commit: git('rev-parse', 'main') } });
 

@@ -65,7 +65,7 @@ function coder(
   return ({ consultation, cwd, prompt }) => {
     if (consultation === undefined) {
       edit(cwd);
-      return `DONE\nCOMMIT: ${verb} ${items.join(' and ')}`;
+      return `DONE\nCOMMIT: ${verb} ${items.join(' and ')}\n\nAssisted-by: ${verb}`;
     }
     const commits = (needs ? ['groundwork', ...items] : items).map((id) => ({
       message: `${verb} ${id}`,

@@ -5,6 +5,7 @@ import {
   finalMessage,
   isFinal,
   lastLine,
+  partMessage,
   proposedMessage,
   quotingSubject,
 } from '#work/worktree/commit/commit-message.ts';
@@ -85,6 +86,12 @@ test('combines several messages and keeps one Change-Id', () => {
     'a\n\nWhy.\n\n* b\n\nChange-Id: I1\nAcked-by: B',
   );
   expect(combinedMessage([])).toBeUndefined();
+});
+
+test('a part has the trailers of the whole, except those that name an item or identify the commit', () => {
+  const whole = 'All\n\nRefs: #1\nRefs: APP-2\nRefs: OPS-9\nChange-Id: I1\nSigned-off-by: A';
+  const items = [{ id: 'app-2', title: '', reference: 'APP-2' }];
+  expect(partMessage('One', { items, whole })).toBe('One\n\nRefs: OPS-9\nSigned-off-by: A');
 });
 
 test.each([' ', '\n', '*', '\u001b[', '\u001b]', 'COMMIT:\n'])('limits a proposal with a megabyte of %j', (filler) => {

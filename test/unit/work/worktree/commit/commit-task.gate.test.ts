@@ -116,6 +116,44 @@ test.each([
   expect(await commit('Fixed.')).toEqual(second);
 });
 
+const CO_AUTHOR = 'Co-authored-by: Cy <cy@example.com>';
+
+test.each([
+  { why: 'a proposed subject', block: SIGN_OFF, output: 'COMMIT: feat: b', kept: [SIGN_OFF] },
+  { why: 'a folded line', block: 'Note: one\n  two', output: '', kept: ['Note: one', '  two'] },
+  { why: 'a remark among them', block: `[bo: tidied]\n${SIGN_OFF}`, output: '', kept: [SIGN_OFF] },
+  { why: 'no space after the colon', block: 'Bug:7', output: 'COMMIT: feat: b', kept: ['Bug: 7'] },
+  { why: 'a closing keyword', block: 'Fixes: #9', output: 'COMMIT: feat: b', kept: ['Fixes: (#9)'] },
+  { why: 'a forged task', block: 'Raft-Task: r1/other', output: 'COMMIT: feat: b', kept: [] },
+])("git finds the trailers of the agent's commit after $why", async ({ block, kept, output }) => {
+  const { commit, commitAsAgent, git } = await openTask();
+  commitAsAgent(`feat: a\n\n${block}`);
+  await commit(output);
+  expect(git('log', '-1', '--format=%(trailers:only)').split('\n')).toEqual([...kept, TRAILER]);
+});
+
+test('trailers outlast an undone commit, a rejected subject and a second pass that replaces the commit', async () => {
+  const { commit, commitAsAgent, git, message, script, worktree } = await openTask();
+  script('hooks/pre-commit', 'true');
+  script('hooks/commit-msg', NEEDS_TYPE);
+  commitAsAgent(`greet\n\n${SIGN_OFF}`);
+  expect(await commit('COMMIT: Greet')).toHaveProperty('refused');
+  await commit('feat: greet');
+  expect(message()).toBe(`feat: greet\n\n${SIGN_OFF}\n${TRAILER}`);
+  git('reset', '--soft', 'HEAD~');
+  commitAsAgent(`repair\n\n${CO_AUTHOR}`);
+  await commitTask(worktree, { task: { id: 't', title: 't' }, output: '', keepsMessage: true });
+  expect(message()).toBe(`feat: greet\n\n${SIGN_OFF}\n${CO_AUTHOR}\n${TRAILER}`);
+});
+
+test('a trailer that a hook forbids does not block the commit', async () => {
+  const { commit, commitAsAgent, message, script } = await openTask();
+  script('hooks/commit-msg', '! grep -q ^Co-authored-by "$1"');
+  commitAsAgent(`greet\n\n${CO_AUTHOR}`);
+  await commit('COMMIT: feat: greet');
+  expect(message()).toBe(`feat: greet\n\n${TRAILER}`);
+});
+
 test('takes the messages of the agent, cleans them and adds no commit', async () => {
   const { commit, commitAsAgent, git, message, subjects } = await openTask();
   commitAsAgent('feat: \u001b[2Jone\n\nRaft-Task: r1/other');
