@@ -18,7 +18,11 @@ export function findRecordComments({
   for (const comment of nodesOf(comments)) {
     const record = findTryRecord(comment.body);
     if (record === undefined || !(number in record.issues)) continue;
-    if (originals.getOrInsert(record.line, comment.body) === comment.body) found.set(comment, record);
+    const { author, body, lastEditedAt, viewerDidAuthor } = comment;
+    if ((originals.get(record.line) ?? body) !== body) continue;
+    found.set(comment, record);
+    // A stranger can edit our record into an older comment, which must not turn ours into the copy.
+    if (!lastEditedAt || viewerDidAuthor || author?.__typename === 'Bot') originals.set(record.line, body);
   }
   return found;
 }
