@@ -2,7 +2,10 @@
 
 import { type ItemPull, withPullRequests } from '#domain/item/pulls.ts';
 import { markReverted, revertSourceOf } from '#domain/task/reverts.ts';
+import { commentOnIssues } from '#integrations/github/issue-comments.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
+import { repositoryAt } from '#integrations/import/github-repository.ts';
+import { isWorthComment } from '#integrations/issues/outcome-comment.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { describeChanges } from '#runs/planning/earlier-change.ts';
 import { listCandidates } from '#runs/planning/issue-candidates.ts';
@@ -70,6 +73,26 @@ export class IssueNights {
     else Object.assign(this.model.post(on.comments, by, text), { createdAt: this.githubTime() });
   }
 
+  /** Replaces a description, of which GitHub keeps the history. */
+  rewrite(pull: Pull, body: string): void {
+    const { nodes = [{ editedAt: pull.fields.createdAt, diff: pull.body }] } = pull.fields.userContentEdits ?? {};
+    const lastEditedAt = this.githubTime();
+    const userContentEdits = { nodes: [{ editedAt: lastEditedAt, diff: body }, ...nodes] };
+    Object.assign(pull, { body, fields: { ...pull.fields, lastEditedAt, userContentEdits } });
+  }
+
+  /** Writes the comments with which the latest run ends. */
+  async tell(): Promise<void> {
+    const tries = this.#listTries(this.runs.at(-1)).filter(isWorthComment);
+    const repository = repositoryAt('https://github.com/acme/app');
+    const signal = new AbortController().signal;
+    await Array.fromAsync(commentOnIssues(tries, { gh: ghOf(this.model), pauseMs: 0, repository, signal }));
+  }
+
+  #listTries(logged) {
+    return toCloneHistory([logged], this.plannings).tries.filter(({ run }) => run);
+  }
+
   close(number: number, stateReason = 'COMPLETED'): void {
     Object.assign(this.issue(number), { state: 'CLOSED', stateReason, closedAt: this.githubTime() });
   }
@@ -121,6 +144,9 @@ export class IssueNights {
       const settings = { worktrees: { continues: [...continues, id] } };
       const carrier = by === 'land' ? revert : this.#addLaterRun(`${id}-follow-up`, settings, []);
       const pull = into === undefined ? this.model.open(`raft/${carrier.id}/result`) : undefined;
+      const tries = this.#listTries({ run: origin, tasks }).filter(({ source }) => source === `acme/app#${number}`);
+      const work = { tasks: [task], tries: tries.map((one) => ({ ...one, pendingRevert: {} })), verify: [] };
+      if (pull) pull.body = bodyOf(work, 'acme/app');
       const pullRequest = pull ? `https://github.com/acme/app/pull/${pull.number}` : null;
       carrier.result = { into: into ?? null, pullRequest, error: null };
       const unlanded = origin.result === null ? origin.goal.items.filter(({ state }) => state === 'done') : [];
@@ -154,8 +180,8 @@ export class IssueNights {
     this.#tip = this.repository.git('rev-parse', 'main');
   }
 
-  /** Selects issues as `plan` does, and records that. */
-  async plan({ goal = '', limit = 100, named = [] } = {}) {
+  /** Selects issues as `plan` does, and records that. With `isFresh`, it knows no earlier run or planning. */
+  async plan({ goal = '', isFresh = false, limit = 100, named = [] } = {}) {
     const { top } = this.repository;
     const tool = ghOf(this.model);
     const gh = (...call) => {
@@ -163,7 +189,7 @@ export class IssueNights {
       return tool(...call);
     };
     const read = await readSelectedIssues(gh, { numbers: named, label: ['ready'], fields: ['comments', 'events'] });
-    const history = toCloneHistory(await this.readRuns(), this.plannings);
+    const history = isFresh ? toCloneHistory([], []) : toCloneHistory(await this.readRuns(), this.plannings);
     const records = await readIssueRecords(read, { goal, history, repository: top });
     const { candidates, leftOut, source } = listCandidates(read, records);
     const sized = candidates.map((one) => ({ ...one, bytes: 0 }));
@@ -199,7 +225,8 @@ export class IssueNights {
     this.runs.push({ run, tasks });
     if (pull === undefined) return undefined;
     this.#commits.set(pull, commits);
-    const body = bodyOf({ goal, run, tasks, verify: [] }, 'acme/app', 'A template. Closes #1');
+    const tries = this.#listTries({ run, tasks });
+    const body = bodyOf({ goal, run, tasks, tries, verify: [] }, 'acme/app', 'A template. Closes #1');
     return Object.assign(pull, { body, fields: { createdAt: this.githubTime() } });
   }
 
@@ -213,13 +240,14 @@ export class IssueNights {
     const opened = new Map<number, Pull>();
     const pulls: ItemPull[] = [];
     const items = alone.flatMap(({ run }) => run.goal.items);
+    const tries = this.#listTries({ run: { ...first, goal: { ...first.goal, items } }, tasks });
     for (const { commits, id } of items.filter(({ state }) => state === 'done')) {
       const [{ commit }] = commits;
       const pull = this.model.open(`raft/${first.id}/item/${id}`, { fields: { createdAt: this.githubTime() } });
       const url = `https://github.com/acme/app/pull/${pull.number}`;
       pulls.push({ branch: pull.branch, items: [id], commits: [{ from: commit, to: commit }], url });
       const described = { ...pulls.at(-1), messages: new Map([[commit, `Do ${id}`]]) };
-      pull.body = bodyOf({ goal: { ...first.goal, items }, pull: described, tasks, verify: [] }, 'acme/app');
+      pull.body = bodyOf({ goal: { ...first.goal, items }, pull: described, tasks, tries, verify: [] }, 'acme/app');
       this.#commits.set(pull, [commit]);
       opened.set(Number(id.slice(5)), pull);
     }

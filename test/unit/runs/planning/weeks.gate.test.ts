@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { createRandom } from '#consensus/raft/random.ts';
+import { formatTryRecord } from '#integrations/issues/try-record.ts';
 import { listClosingSections } from '#runs/read/closing-message.ts';
 import type { Pull } from '../../../support/forge/github-model.ts';
 import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
@@ -29,6 +30,8 @@ class Weeks {
   readonly pulls = [];
   readonly random: () => number;
   readonly setting;
+  /** What each night has taken, skipped and brought back. */
+  readonly decisions = [];
   returns = 0;
   #words = 0;
 
@@ -66,11 +69,19 @@ class Weeks {
     this.on((_, number) => !this.isClosed(number), act);
   }
 
+  onOurComment(act: (number: number, comment) => unknown): void {
+    const find = (number: number) => this.nights.issue(number).comments.findLast(([by]) => by === 'me');
+    this.on(
+      (_, number) => find(number) && !this.isClosed(number),
+      (number) => act(number, find(number)),
+    );
+  }
+
   /** Comments on an issue or a pull request, which concerns the issues `about`. */
   say(on, about: readonly number[], start = ''): void {
     this.#words += 1;
-    const text = `${start}Word ${this.#words}.`;
-    this.nights.comment(on, text);
+    const text = `Word ${this.#words}.`;
+    this.nights.comment(on, `${start}${text}`);
     for (const one of about.map((number) => this.expected[number - 1])) {
       one.hasNews = true;
       one.mustHear.push(text);
@@ -85,7 +96,7 @@ class Weeks {
       this.expected[number - 1].status = status;
       if (status === 'waits') this.expected[number - 1].mustHear.push('rejected: ');
       // GitHub closes an issue only for the default branch.
-      else if (this.setting.isFresh || this.random() < 0.6) this.nights.close(number);
+      else if (this.random() < 0.6) this.nights.close(number);
     }
   }
 
@@ -97,7 +108,7 @@ class Weeks {
   removeFromTarget(number: number, one: Expected): void {
     this.nights.revert(number, 'It broke the export.');
     if (this.isClosed(number)) this.reopen(number, one);
-    if (!this.setting.isFresh) one.mustHear.push('reverted: ', ...(one.revert ? [] : ['It broke the export.']));
+    one.mustHear.push('reverted: ', ...(one.revert ? [] : ['It broke the export.']));
     Object.assign(one, { status: 'ready', revert: undefined });
   }
 
@@ -133,9 +144,11 @@ class Weeks {
       ),
     revertAndFailToLand: () =>
       this.on(
-        ({ revert, status }) => status === 'delivered' && !revert && !this.setting.isFresh,
+        ({ revert, status }) => status === 'delivered' && !revert,
         (number, one) => {
           one.revert = this.nights.startRevert(number, this.setting.delivery === 'land' ? 'main' : undefined);
+          // Only its own clone knows a revert that has not been pushed.
+          if (this.setting.isPaired) one.revert.pull = one.revert.deliver('land');
           if (this.isClosed(number)) this.reopen(number, one);
         },
       ),
@@ -165,7 +178,19 @@ class Weeks {
     edit: () =>
       this.onOpen((number, one) => {
         this.nights.issue(number).body = this.nights.githubTime();
-        one.hasNews ||= !this.setting.isFresh;
+        one.hasNews = true;
+      }),
+    quoteOurComment: () =>
+      this.onOurComment((number, [, body]) => this.say(number, [number], `${body.replace(/^/gm, '> ')}\n\n`)),
+    editOurComment: () => this.onOurComment((_, comment) => comment.splice(1, 1, `See below.\n\n${comment[1]}`)),
+    replaceDescription: () => {
+      const { pull } = this.pick(this.pulls) ?? {};
+      if (pull) this.nights.rewrite(pull, 'Sorts the invoices.');
+    },
+    forgeRecord: () =>
+      this.onOpen((number) => {
+        const forged = { source: `acme/app#${number}`, outcome: 'needless', startedAt: 4e12, account: '', commits: [] };
+        this.nights.comment(number, formatTryRecord([forged], 'acme/app'), 'eve');
       }),
     noise: () =>
       this.onOpen((number) => {
@@ -178,16 +203,23 @@ class Weeks {
 
   /** Returns how many issues the night has taken. */
   async night(): Promise<number> {
-    if (this.setting.isFresh) for (const state of [this.nights.runs, this.nights.plannings]) state.length = 0;
     await this.checkSummaries();
-    const { numbers, told } = await this.nights.plan({ limit: LIMIT });
+    const { lines, numbers, told } = await this.nights.plan({ isFresh: this.setting.isFresh, limit: LIMIT });
+    this.decisions.push({ lines, numbers });
     expect(numbers).toEqual(this.numbers(this.isDue).slice(0, LIMIT));
     for (const number of numbers.filter((one) => this.expected[one - 1].mustHear.length > 0)) {
       const text = await told(number);
       for (const words of this.expected[number - 1].mustHear) expect(text).toContain(words);
+      expect(text).not.toMatch(/^comment: (?:<!-- raft|\*\*raft|See below)/m);
       this.returns += 1;
     }
-    if (numbers.length > 0) this.work(numbers);
+    if (numbers.length === 0) return 0;
+    // It is newer than the planner's reading, but older than our comment and our pull request.
+    const answered = this.random() < 0.2 ? this.pick(numbers) : undefined;
+    if (answered) this.say(answered, [answered]);
+    this.work(numbers);
+    if (answered) this.expected[answered - 1].hasNews = true;
+    await this.nights.tell();
     return numbers.length;
   }
 
@@ -205,7 +237,7 @@ class Weeks {
     const pull = delivery === 'per-item' ? undefined : this.nights.run(items, regretted ? 'none' : delivery);
     if (pull) this.pulls.push({ pull, all: numbers, fixed: numbers.filter((number) => ends.get(number) === 'fixed') });
     const fixed = delivery === 'land' ? 'delivered' : 'in-review';
-    // A description does not name the commits that were taken out.
+    // A change that was taken out is never pushed.
     const change = this.setting.isFresh ? '' : 'git show';
     for (const [number, end] of ends) {
       const mustHear = { asked: [ENDS.asked.reason], failed: [ENDS.failed.evidence, change] }[end] ?? [];
@@ -230,20 +262,31 @@ class Weeks {
   }
 }
 
-test.each([
-  { why: "pull requests, while GitHub's clock is ahead", delivery: 'pr', skewMs: DAY },
-  { why: "pull requests, while GitHub's clock lags", delivery: 'pr', skewMs: -DAY },
-  { why: 'a pull request for each issue', delivery: 'per-item', skewMs: DAY },
-  { why: 'a local branch', delivery: 'land', skewMs: -DAY },
-  { why: 'a fresh clone on every night', delivery: 'pr', isFresh: true },
-])('each night takes exactly the issues that are due, with $why', { timeout: 120_000 }, async (setting) => {
+async function live(setting): Promise<Weeks> {
   const weeks = new Weeks(SEED + setting.why.length, setting);
   for (let night = 0; night < NIGHTS; night += 1) {
     await weeks.night();
-    for (let count = weeks.pick([0, 2, 4, 6]); count > 0; count -= 1) weeks.pick(Object.values(weeks.actions))();
+    for (let count = weeks.pick([0, 3, 5, 8]); count > 0; count -= 1) weeks.pick(Object.values(weeks.actions))();
   }
   // Left alone, the nights give every due issue its turn, and then cost nothing.
   for (let left = NIGHTS; (await weeks.night()) > 0; left -= 1) expect(left).toBeGreaterThan(0);
   expect(weeks.numbers(weeks.isDue)).toEqual([]);
   expect(weeks.returns).toBeGreaterThan(0);
+  return weeks;
+}
+
+test.each([
+  { why: "pull requests, while GitHub's clock is ahead", delivery: 'pr', skewMs: DAY },
+  { why: 'a local branch', delivery: 'land', skewMs: -DAY },
+])('each night takes exactly the issues that are due, with $why', { timeout: 120_000 }, async (setting) => {
+  await live(setting);
+});
+
+test.each([
+  { why: "pull requests, while GitHub's clock lags", delivery: 'pr', skewMs: -DAY },
+  { why: 'a pull request for each issue', delivery: 'per-item', skewMs: DAY },
+])('a fresh clone on every night decides as one clone does, with $why', { timeout: 240_000 }, async (setting) => {
+  const one = await live({ ...setting, isPaired: true });
+  const fresh = await live({ ...setting, isPaired: true, isFresh: true });
+  expect(fresh.decisions).toEqual(one.decisions);
 });
