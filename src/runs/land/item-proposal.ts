@@ -101,14 +101,16 @@ function send(options: StepOptions, { change, pull }: PullOrder, { plan, work }:
   const { branch, commits, url = '' } = pull;
   return publish(options, async (opener, confirm) => {
     if (signal.aborted) throw new SwarmError('STOPPED', 'interrupted');
-    if (change === 'closed') {
-      await confirm();
-      await (await ownPullsIn(worktrees, { signal })).close(branch);
-      return { change: 'updated', url };
-    }
     const commit = commits.at(-1)?.to ?? '';
     const described = { ...work, pull: await describeItemPull(worktrees, pull) };
     const push = { confirm, place: { repository, root, run, head: commit }, prePush, signal };
+    if (change === 'closed') {
+      await confirm();
+      // Without a record that says why, another clone would take the closing for a rejection. Nothing is pushed.
+      if (pull.isWithdrawn) await opener.add({ ...push, ...plan, branch, commit, tip: commit, work: described });
+      await (await ownPullsIn(worktrees, { signal })).close(branch);
+      return { change: 'updated', url };
+    }
     const tip = change === 'updated' ? await fetchPullBranch(worktrees, { ...plan, branch }, signal) : undefined;
     if (tip === undefined) return opener.open({ ...described, ...push, plan });
     // `add` takes a tip that the commit lacks for one with the same changes.
