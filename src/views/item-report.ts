@@ -55,7 +55,7 @@ export function countItems(goal: GoalJson | undefined): string {
 /** Whether an item would wait for the user, had they not closed its issue as not planned. A follow-up takes that back. */
 export function isDismissed(item: ItemJson, goal: GoalJson | undefined): boolean {
   const isClosed = goal?.issues?.changes.some((one) => one.item === item.id && one.isNotPlanned) === true;
-  return isClosed && takesFollowUp(item) && ownState(item).is !== 'continued';
+  return isClosed && item.cause?.kind !== 'unpushable' && takesFollowUp(item) && ownState(item).is !== 'continued';
 }
 
 /** The open items of a run that are still wanted, and that no follow-up has taken over. */

@@ -3,7 +3,7 @@
 import type { Digest, DigestRow } from '../goal/digest.ts';
 import { ISSUE_CAUSES, type IssueChange, type IssueReading } from '../item/issue-reading.ts';
 import type { ItemPull } from '../item/pulls.ts';
-import type { EarlyLanding, RunResult, TargetReading } from '../run/run-result.ts';
+import { DELIVERY_REFUSALS, type EarlyLanding, type RunResult, type TargetReading } from '../run/run-result.ts';
 import type { CommandOf } from './command.ts';
 import type { Rewrite } from './queue-command.ts';
 import { isTrue, list, natural, oneOf, positive, record, text } from './shape.ts';
@@ -11,7 +11,16 @@ import { isTrue, list, natural, oneOf, positive, record, text } from './shape.ts
 const part = record<Omit<EarlyLanding, 'machine'>>({ into: text, commit: text });
 export const runResult = record<RunResult>(
   {},
-  { into: text, pullRequest: text, error: text, setup: text, machine: text, part },
+  {
+    into: text,
+    pullRequest: text,
+    error: text,
+    setup: text,
+    machine: text,
+    part,
+    refusal: oneOf(...DELIVERY_REFUSALS),
+    remote: text,
+  },
 );
 
 const merged = record<NonNullable<TargetReading['merged']>>({ commit: text, upTo: positive });

@@ -1,7 +1,9 @@
 /** What one run has done with a GitHub issue. What has become of it since, only GitHub and git know. */
 
 import { parseIssueSource } from '#base/values/issue-source.ts';
+import { present } from '#base/values/present.ts';
 import { findPendingRevert, hasEnded, type PendingRevert, pullRequestOf, type RunJson } from '../run/run.ts';
+import type { DeliveryRefusal } from '../run/run-result.ts';
 import type { TaskJson } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
 import { listKeptCommits } from './delivery.ts';
@@ -48,6 +50,8 @@ export interface IssueTry {
   readonly isMerged?: boolean;
   /** The URL of its own pull request, or else of the run's latest. */
   readonly pullRequest?: string | undefined;
+  /** Present if its change has no pull request because the remote or GitHub refuses it. */
+  readonly refusal?: DeliveryRefusal | undefined;
   /** The tip of its target, if git shows that this no longer has the change. */
   readonly goneFrom?: string | undefined;
   /** Present if its change has a revert that has not reached it. */
@@ -82,12 +86,15 @@ export function listIssueTries(
   return work.flatMap(({ isHeld, hasLandedEarly, pullRequest, source, ...issueTry }) => {
     if (source === undefined) return [];
     const landedOn = result?.into ?? (hasLandedEarly ? landedPart?.into : undefined);
+    const proposedIn = run.pulls === undefined ? findSharedPull(run, { ...issueTry, hasLandedEarly }) : pullRequest;
+    const isUndelivered = issueTry.outcome === 'fixed' && !hasLandedEarly && proposedIn === undefined;
     return {
       ...issueTry,
+      ...(isUndelivered && state !== 'cancelled' && present({ refusal: result?.refusal })),
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
       ...{ isHeld: isHeld && !hasEnded(state) && !hasLandedEarly, landedOn },
       isMerged: hasLandedEarly && landedOn === undefined,
-      pullRequest: run.pulls === undefined ? findSharedPull(run, { ...issueTry, hasLandedEarly }) : pullRequest,
+      pullRequest: proposedIn,
       takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
     };
   });
@@ -103,7 +110,7 @@ function findSharedPull(
 
 type Work = Pick<
   IssueTry,
-  'account' | 'commits' | 'isCutShort' | 'needs' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest'
+  'account' | 'commits' | 'isCutShort' | 'needs' | 'of' | 'outcome' | 'pendingRevert' | 'pullRequest' | 'refusal'
 > & {
   readonly isHeld: boolean;
   /** Whether it has landed before the rest of its run. */
@@ -126,6 +133,8 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
     isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
     commits: (outcome === 'fixed' ? kept : commits).map(({ commit }) => findProposedCommit(run.pulls, commit)),
+    // Neither the tester nor the budget has ended it, and another try would be refused again.
+    ...(cause?.kind === 'unpushable' && { refusal: 'work', isCutShort: false, account: reason ?? '' }),
   };
 }
 

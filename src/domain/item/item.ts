@@ -68,6 +68,8 @@ export interface ItemProof extends TestProof {
 export type ItemCause =
   /** The maintainer has closed its issue or its pull request. */
   | { readonly kind: 'dismissed' }
+  /** It changes a workflow, which the token may not push. */
+  | { readonly kind: 'unpushable' }
   /** It needs the items with these ids, which were taken out. */
   | { readonly kind: 'needs'; readonly items: readonly string[] };
 

@@ -8,6 +8,21 @@ export interface EarlyLanding {
   readonly machine?: string;
 }
 
+/**
+ * What a remote or its forge has refused in a delivery.
+ *
+ * - `push`: the push, for a reason that would apply to other work too, such as a permission or the name of the branch.
+ * - `request`: the creation of the pull request.
+ * - `work`: only this work, as for a file that is too large.
+ */
+export const DELIVERY_REFUSALS = ['push', 'request', 'work'] as const;
+export type DeliveryRefusal = (typeof DELIVERY_REFUSALS)[number];
+
+/** Whether a later night must not start new work before it knows that this refusal has passed. */
+export function stopsNights(refusal: DeliveryRefusal | undefined): boolean {
+  return refusal === 'push' || refusal === 'request';
+}
+
 /** The outcome of a run's landing. */
 export interface RunResult {
   /** The branch that now contains the result. */
@@ -22,6 +37,10 @@ export interface RunResult {
   readonly setup?: string;
   /** Why the result did not land. */
   readonly error?: string;
+  /** Present if `error` is a refusal, which does not pass by itself. Since level 15. */
+  readonly refusal?: DeliveryRefusal;
+  /** The remote that has the branches of its pull requests, if the run has started with another. Since level 15. */
+  readonly remote?: string;
 }
 
 /** The latest result that a run has pushed to its pull request. */

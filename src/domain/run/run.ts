@@ -35,7 +35,7 @@ import type { RevertedTask } from '../task/worktree.ts';
 import { type BudgetStage, canProgress, canProgressAt, isActive, mayUseReserve } from './completion.ts';
 import type { FollowRecord, FollowStatus } from './follow.ts';
 import type { Incident, Reserve, RunPhase, RunRecord } from './run-record.ts';
-import type { EarlyLanding, PushedResult, RunResult } from './run-result.ts';
+import type { DeliveryRefusal, EarlyLanding, PushedResult, RunResult } from './run-result.ts';
 import { helps, type SharingJson } from './sharing.ts';
 import { awaitsStarter } from './succession.ts';
 
@@ -103,6 +103,10 @@ export interface RunJson {
     readonly setup?: string;
     /** The machine in whose clone a shared run has landed. */
     readonly machine?: string;
+    /** What the remote or its forge has refused. After `push` or `request`, the next night tries the delivery again. */
+    readonly refusal?: DeliveryRefusal;
+    /** The remote that has the branches of its pull requests, if the run has started with another. */
+    readonly remote?: string;
   } | null;
   /** The latest landing of finished items while other tasks were left. `result.into` is set when the rest has. */
   readonly landedPart?: EarlyLanding;
@@ -393,8 +397,9 @@ export function outageAmong(tasks: readonly TaskRecord[]): string | undefined {
   return tasks.find(({ phase, reason }) => !isSettled(phase.state) && isOutageReason(reason))?.reason;
 }
 
-export function resultJson({ error, into, machine, pullRequest, setup }: RunResult): RunJson['result'] {
-  return { into: into ?? null, pullRequest: pullRequest ?? null, error: error ?? null, ...present({ setup, machine }) };
+export function resultJson(result: RunResult): RunJson['result'] {
+  const { error = null, into = null, machine, pullRequest = null, refusal, remote, setup } = result;
+  return { into, pullRequest, error, ...present({ setup, machine, refusal, remote }) };
 }
 
 export function followJson(record: FollowRecord | undefined): Pick<RunJson, 'follow' | 'follower'> {

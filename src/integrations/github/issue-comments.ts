@@ -76,7 +76,7 @@ function planWrite(issueTry: IssueTry, issue: Issue, place: Parameters<typeof li
   if (told.startedAt > issueTry.startedAt) return undefined;
   // A record shortens the account, so it is compared with another record.
   const [next] = listRecordedTries(record, { path: place.path, createdAt: comment.createdAt });
-  const isSame = told.outcome === next?.outcome && told.of === next.of && told.account === next.account;
+  const isSame = (['outcome', 'of', 'account', 'refusal'] as const).every((field) => told[field] === next?.[field]);
   if (isSame && told.startedAt === issueTry.startedAt) return undefined;
   if (!isSame || !comment.viewerDidAuthor || !comment.id) return added;
   // Without the newer reading of the issue, a fresh clone would take the same news for new every night.

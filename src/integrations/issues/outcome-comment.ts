@@ -2,6 +2,7 @@
 
 import { shortened } from '#base/values/text.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
+import type { DeliveryRefusal } from '#domain/run/run-result.ts';
 import { replaceIds } from '#views/item-names.ts';
 import { replyText } from '../pull-request/text.ts';
 import { formatTryRecord } from './try-record.ts';
@@ -15,8 +16,25 @@ const ISSUE_ID = /^(?:item|context)-(\d+)$/;
 /** Only such a comment is news, so no other makes a night take the issue. */
 const WHO_COUNTS = 'The next run takes this issue again once someone with write access has commented.';
 
+/** What a comment says about a change that was refused, and what to do. The log of the run has the words of the remote. */
+const REFUSALS: Readonly<Record<DeliveryRefusal, readonly [finding: string, nextStep: string]>> = {
+  push: [
+    'a change for this issue is finished, but its push was refused, so no new work starts.',
+    'A maintainer must allow the push, or set `branchPrefix` to a name that the rules for branches accept. The log of the run has the reason.',
+  ],
+  request: [
+    'a change for this issue is finished and pushed, but GitHub refused to open its pull request, so no new work starts.',
+    'A maintainer must allow the token to create pull requests. The log of the run has the reason.',
+  ],
+  work: [
+    'the change for this issue could not be pushed.',
+    'Make it by hand, or first allow such a push. The log of the run has the details.',
+  ],
+};
+
 /** Whether a try has ended so that its issue gets a comment: for good, and without a change that a pull request could show. */
-export function isWorthComment({ isCutShort, isHeld, outcome }: IssueTry): boolean {
+export function isWorthComment({ isCutShort, isHeld, outcome, refusal }: IssueTry): boolean {
+  if (refusal !== undefined) return true;
   return !isCutShort && !isHeld && (outcome === 'asked' || outcome === 'given-up' || outcome === 'needless');
 }
 
@@ -34,7 +52,8 @@ export function formatOutcomeComment(issueTry: IssueTry, path: string): string {
   ].join('\n\n');
 }
 
-function describeOutcome({ of = '', outcome }: IssueTry): readonly [finding: string, nextStep: string] {
+function describeOutcome({ of = '', outcome, refusal }: IssueTry): readonly [finding: string, nextStep: string] {
+  if (refusal !== undefined) return REFUSALS[refusal];
   const other = nameIssue(of);
   if (outcome === 'given-up')
     return ['this issue was not finished, and no change is proposed.', 'For another try, say what to do differently.'];

@@ -14,6 +14,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { shortened } from '#base/values/text.ts';
 import { listAwaitedIssues } from '#domain/item/issue-record.ts';
 import { ISSUE_OUTCOMES, type IssueTry } from '#domain/item/issue-try.ts';
+import { DELIVERY_REFUSALS } from '#domain/run/run-result.ts';
 import { keyIn, sourceOf } from '../import/source.ts';
 
 const FORMAT = 1;
@@ -39,6 +40,7 @@ const entrySchema = z.object({
   seen: z.object({ at: z.number(), comments: z.int(), text: z.string() }).optional(),
   account: z.string().default(''),
   of: z.string().optional(),
+  refusal: z.enum(DELIVERY_REFUSALS).optional(),
   /** The numbers of the issues that it waits for, since `account` may be cut before it names them. */
   awaits: z.array(z.int()).default([]),
   /** Whether the pull request reverts the try. */
@@ -64,11 +66,11 @@ export function formatTryRecord(tries: readonly IssueTry[], path: string): strin
 }
 
 function toEntry(issueTry: IssueTry, accountChars: number): z.input<typeof entrySchema> {
-  const { account, commits, isCutShort, of, outcome, pendingRevert, seen, startedAt } = issueTry;
+  const { account, commits, isCutShort, of, outcome, pendingRevert, refusal, seen, startedAt } = issueTry;
   if (pendingRevert !== undefined) return { outcome: 'unfinished', startedAt, isRevert: true };
   const awaits = listAwaitedIssues(issueTry).map((source) => Number(source.split('#').at(-1)));
   return {
-    ...{ outcome, startedAt, seen, of },
+    ...{ outcome, startedAt, seen, of, refusal },
     ...(isCutShort && { isCutShort }),
     ...(account !== '' && { account: shortened(account, Math.ceil(accountChars)) }),
     ...(awaits.length > 0 && { awaits }),

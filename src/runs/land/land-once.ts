@@ -6,8 +6,10 @@ import { present } from '#base/values/present.ts';
 import { clip } from '#base/values/text.ts';
 import { isInHistory } from '#domain/item/division.ts';
 import { awaitsLanding, type RunJson } from '#domain/run/run.ts';
+import { stopsNights } from '#domain/run/run-result.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { qualifiedId } from '#domain/task/task-id.ts';
+import { pushRemoteOf } from '#integrations/pull-request/remotes.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import type { Observation } from '#views/landing-outcome.ts';
 import { checkBranchName, currentBranch, hasCommits, tipOf } from '#work/git/branches.ts';
@@ -162,7 +164,11 @@ async function targetOf(
 ): Promise<RunWorktrees> {
   const { into = worktrees.into, pr } = options;
   if (into !== undefined) await checkBranchName(worktrees, into);
-  if (!pr && pullRequest && landsAsPullRequest({ pullRequest }, options)) return { ...worktrees, pullRequest };
+  if (!pr && pullRequest && landsAsPullRequest({ pullRequest }, options)) {
+    // The user may have chosen another remote because of the refusal.
+    const remote = stopsNights(run.result?.refusal) ? await pushRemoteOf(worktrees.repository) : pullRequest.remote;
+    return { ...worktrees, pullRequest: { ...pullRequest, remote } };
+  }
   if (pr) {
     const settings = settingsOf(context.project, run);
     return { ...worktrees, pullRequest: await findPullRequestTarget(context, settings, { ...worktrees, into }) };

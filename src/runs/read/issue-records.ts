@@ -24,7 +24,7 @@ import {
 import { listNamedIssues } from '#integrations/issues/references.ts';
 import { findTryRecord } from '#integrations/issues/try-record.ts';
 import { describeStanding } from '#views/issue-standing.ts';
-import { commitOf } from '#work/git/place.ts';
+import { commitOf, isRemoteNameOf } from '#work/git/place.ts';
 import { findGoneWork } from '#work/worktree/result/gone-work.ts';
 import type { ReadContext } from '../record/context.ts';
 import { type CloneHistory, readCloneHistory } from './issue-tries.ts';
@@ -63,8 +63,14 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   const ended = own.filter(({ pullRequest = '', run }) => !run && pulls.get(pullRequest)?.state !== 'OPEN');
   await fetchPullCommits(request, ended);
   const gone = await findGoneTries(own, pulls, request);
+  // A later pull request shows that a refusal has passed.
+  const proposedAt = Math.max(...all.flatMap(({ pullRequest, startedAt }) => (pullRequest ? startedAt : [])));
   return findRecords(read, {
-    tries: all.map((issueTry) => ({ ...issueTry, goneFrom: gone.get(issueTry) })),
+    tries: all.map((issueTry) => ({
+      ...issueTry,
+      goneFrom: gone.get(issueTry),
+      ...(issueTry.refusal && issueTry.startedAt < proposedAt && { refusal: undefined }),
+    })),
     ...{ pulls, planners: history.planners, issues: await readActivities(read, awaited) },
     answered: new Set(listNamedIssues(goal, repository).map((number) => sourceOfIssue(repository, number))),
   });
@@ -105,7 +111,8 @@ async function readPulls(read: SelectedIssues, { tries, branches, pulls: own }: 
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
   const described = [...pulls].flatMap(([url, { body, tries: told }]) => {
-    const isOfOwnRun = own.has(url) || branches.has(listed.get(url) ?? '');
+    const isOfOwnRun =
+      own.has(url) || branches.values().some((branch) => isRemoteNameOf(branch, listed.get(url) ?? ''));
     // Only a record identifies its tries, so that `joinTries` can prefer those of the run.
     return isOfOwnRun && findTryRecord(body) === undefined ? told.map(withoutOutcome) : told;
   });

@@ -193,6 +193,7 @@ export interface RunSettings extends Readonly<Omit<z.output<typeof schema>, 'rol
   readonly roster: Roster;
 }
 
+type StoredWorktrees = NonNullable<RunSettings['worktrees']>;
 type Project = Pick<ProjectPlace, 'runs'> & Partial<Pick<ProjectPlace, 'project'>>;
 
 /**
@@ -215,7 +216,8 @@ export function encodeSettings(project: Project, key: string, settings: RunSetti
  * @throws SwarmError DATA_DAMAGED; DATA_FOREIGN if a later release wrote them.
  */
 export function settingsOf(project: Project, run: RunJson): RunSettings {
-  const { roleFiles, storedIn, worktrees: stored, ...rest } = readSettings(run);
+  const { roleFiles, storedIn, worktrees: atStart, ...rest } = readSettings(run);
+  const stored = atStart && withPushedRemote(atStart, run);
   const home = homeMove(project, storedIn);
   const parsed = parseRoster(rest.roster, `the settings of run ${run.id}`);
   const workers = fromStored(runFolderOf(project, run.key), { ...parsed, ...present({ roleFiles }) });
@@ -262,6 +264,13 @@ export function worksInOriginal(project: Project, run: RunJson): boolean {
   return checkout !== undefined && isOfOriginal(homeMove(project, readSettings(run).storedIn), checkout.top);
 }
 
+/** `worktrees` with the remote that has received the pull request, which `land` may have changed after a refusal. */
+function withPushedRemote(worktrees: StoredWorktrees, { result }: RunJson): StoredWorktrees {
+  const { pullRequest } = worktrees;
+  if (pullRequest === undefined || result?.remote === undefined) return worktrees;
+  return { ...worktrees, pullRequest: { ...pullRequest, remote: result.remote } };
+}
+
 function readSettings({ id, settings }: RunJson): z.output<typeof schema> {
   const what = `the settings of run ${id}`;
   const parsed = schema.safeParse(parseJson(settings, what));
@@ -276,7 +285,7 @@ function homeMove({ runs }: Project, storedIn: string): ProjectMove {
 function repositoryFor(
   { project: cwd, runs }: Project,
   { base, queue, state }: RunJson,
-  { remote, repository: stored, storedIn }: NonNullable<RunSettings['worktrees']> & { readonly storedIn: string },
+  { remote, repository: stored, storedIn }: StoredWorktrees & { readonly storedIn: string },
 ): string {
   const home = homeMove({ runs }, storedIn);
   const moved = home.from === home.to ? undefined : followMove(home, stored);

@@ -28,9 +28,10 @@ export type CommentContext = Pick<RunContext, 'cwd' | 'environment' | 'identity'
 const PERMISSION = 'a token needs write access to issues, in a workflow "issues: write"';
 
 /** Tells the issues of a run that has stopped their outcomes, except those that a later night has worked on. */
-export async function tellIssuesOfRun({ goal, id }: RunJson, context: CommentContext): Promise<void> {
-  if (context.signal.aborted || !goal?.items?.some((item) => item.source !== undefined && !isFixedItem(item, goal)))
-    return;
+export async function tellIssuesOfRun({ goal, id, result }: RunJson, context: CommentContext): Promise<void> {
+  const isRefused = result?.refusal !== undefined;
+  const hasNews = goal?.items?.some((item) => item.source !== undefined && (isRefused || !isFixedItem(item, goal)));
+  if (context.signal.aborted || !hasNews) return;
   await tellLatestTries(({ run }) => run?.id === id, context);
 }
 
