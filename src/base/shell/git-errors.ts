@@ -47,6 +47,20 @@ export function isAccessRefused(output: string): boolean {
   );
 }
 
+/** True if GitHub has refused a push because the token lacks the permission or the scope for workflows. */
+export function isWorkflowRefused(output: string): boolean {
+  return /refusing to allow .* to create or update (?:workflow )?`?\.github\/workflows/.test(output);
+}
+
+/**
+ * True if a push has failed because of these very commits: GitHub or GitLab has named a workflow, a secret, a path or a size,
+ * or git has found that the branch has moved.
+ */
+export function areCommitsRefused(output: string): boolean {
+  const causes = /GH00[189]:|cannot contain secrets|Secrets detected|File (?:path|extension|size) |! \[rejected\]/;
+  return isWorkflowRefused(output) || causes.test(output);
+}
+
 /** True if the URL of a remote is invalid, or names a path without a repository. */
 export function isWrongUrl(output: string): boolean {
   return /does not appear to be a git repository|is not valid: is this a git repository|unable to find remote helper|'remote-.*' is not a git command|protocol '.*' is not supported|URL (?:rejected|using bad)/i.test(

@@ -1,10 +1,12 @@
 /** Publishes the commits of a pull request. */
 
-import { externalError } from '#base/errors/errors.ts';
+import { externalError, hasKind, reworded, type SwarmError } from '#base/errors/errors.ts';
 import { type GitRun, gitFolderOf, runGit } from '#base/shell/git.ts';
 import { userVariables } from '#base/shell/git-environment.ts';
+import { areCommitsRefused } from '#base/shell/git-errors.ts';
 import { plainLines } from '#base/shell/plain-text.ts';
 import { OutputEnds, saveOutput } from '#base/state/saved-output.ts';
+import { DELIVERY_REFUSALS, type DeliveryRefusal } from '#domain/run/run-result.ts';
 import { hasGitHook } from '#work/git/git-hooks.ts';
 import { uploadLfsObjects } from '#work/git/lfs.ts';
 import { commitOf, gitAt, headRef, type RunPlace, resultBranch } from '#work/git/place.ts';
@@ -37,9 +39,26 @@ export async function commitToPublish(place: RunPlace): Promise<string> {
 /**
  * Pushes a commit, and returns the end of git's output, which has the messages of the remote.
  *
- * @throws SwarmError BAD_INPUT if the pre-push hook or the remote rejects the push; STOPPED after `signal`.
+ * @throws SwarmError BAD_INPUT with a `refusalOf` if the pre-push hook or the remote rejects the push; STOPPED after `signal`.
  */
-export async function publish(place: RunPlace, push: Push): Promise<string> {
+export function publish(place: RunPlace, push: Push): Promise<string> {
+  return pushCommit(place, push).catch((error: unknown) => {
+    if (!hasKind(error, 'git', 'service')) throw error;
+    throw asRefusal(error, areCommitsRefused(error.message) ? 'work' : 'push');
+  });
+}
+
+/** `error` with the fact that it is this refusal. */
+export function asRefusal(error: SwarmError, refusal: DeliveryRefusal): SwarmError {
+  return reworded(error, error.message, { ...error.details, refusal });
+}
+
+/** What the remote or the forge has refused, if that is the cause of `error`. */
+export function refusalOf({ details }: SwarmError): DeliveryRefusal | undefined {
+  return DELIVERY_REFUSALS.find((refusal) => refusal === details.refusal);
+}
+
+async function pushCommit(place: RunPlace, push: Push): Promise<string> {
   const { commit, confirm, expected, options = [], prePush, ref, remote, signal } = push;
   const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
   const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];

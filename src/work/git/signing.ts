@@ -48,12 +48,24 @@ const committers = new WeakMap<readonly GitSetting[], string>();
  */
 export async function commitSettings(worktree: Worktree): Promise<CommitSettings> {
   const git: Git = (args, run) => gitIn(worktree, args, run);
-  const settings = await gitSettings(worktree.path);
+  return readCommitSettings(await gitSettings(worktree.path), { git, cwd: worktree.path, commit: 'HEAD' });
+}
+
+/** Like `commitSettings`, without a worktree. `commit` is any commit. */
+export async function commitSettingsAt(repository: string, commit: string): Promise<CommitSettings> {
+  const git: Git = (args, run) => gitAt({ repository }, args, run);
+  return readCommitSettings(await settingsAt({ repository }), { git, cwd: repository, commit });
+}
+
+async function readCommitSettings(
+  settings: readonly GitSetting[],
+  probe: Omit<Probe, 'committer'>,
+): Promise<CommitSettings> {
   const signer = signerIn(settings);
-  const committer = committers.get(settings) ?? (await readCommitter(git));
+  const committer = committers.get(settings) ?? (await readCommitter(probe.git));
   if (committer !== undefined) committers.set(settings, committer);
   return {
-    isSigned: signer !== undefined && (await canSign(signer, { git, cwd: worktree.path, commit: 'HEAD', committer })),
+    isSigned: signer !== undefined && (await canSign(signer, { ...probe, committer })),
     identity: committer === undefined ? FALLBACK_IDENTITY : {},
   };
 }
