@@ -3,9 +3,8 @@ import type { FullId } from '#base/values/ids.ts';
 import type { FoldedWork, ItemDivision, LineDraft, MergedPart, PlannedPart } from '../item/division.ts';
 import type { Sharing } from '../run/sharing.ts';
 import { GRANT_SCOPES, type Ungrantable } from '../task/denial.ts';
-import { SANDBOX_MODES } from '../task/sandbox.ts';
 import type { Usage } from '../task/usage.ts';
-import type { ArchivedFiles, Diffstat, WorktreeResult, WorktreeSpec } from '../task/worktree.ts';
+import type { ArchivedFiles, Diffstat, WorktreeResult } from '../task/worktree.ts';
 import type * as command from './command.ts';
 import { type BlobName, PRIORITIES } from './command.ts';
 import {
@@ -14,10 +13,8 @@ import {
   failureCause,
   passDetails,
   review,
-  reviewSpec,
   runGoal,
   secondPass,
-  taskRole,
   testCounts,
 } from './evidence-codec.ts';
 import { followRecord } from './follow-codec.ts';
@@ -45,9 +42,9 @@ import {
   record,
   type Shape,
   text,
-  textMap,
   truth,
 } from './shape.ts';
+import { taskSpec } from './task-codec.ts';
 
 /** Commands are stored as MessagePack with plain maps, readable from other languages. */
 const packr = new Packr({ useRecords: false, variableMapSize: true, int64AsType: 'number' });
@@ -68,63 +65,6 @@ const texts = list(text);
 const fenced = { taskId: text, fence: positive };
 const taskFence = record<command.TaskFence>(fenced);
 const reservationFence = { reservationId: text, fence: positive };
-
-const taskSpec = record<command.TaskSpec>(
-  {
-    id: text,
-    title: text,
-    requires: texts,
-    priority: oneOf(...PRIORITIES),
-    dependsOn: texts,
-    env: textMap,
-  },
-  {
-    source: text,
-    prompt: text,
-    run: text,
-    timeoutMs: positive,
-    stallMs: natural,
-    retries: natural,
-    envFrom: texts,
-    gate: text,
-    continues: text,
-    role: taskRole,
-    agentName: text,
-    goal: text,
-    files: texts,
-    sandbox: oneOf(...SANDBOX_MODES),
-    sandboxHosts: texts,
-    sandboxPaths: texts,
-    model: text,
-    maxTurns: positive,
-    maxTokens: positive,
-    maxCostMicros: positive,
-    worktree: record<WorktreeSpec>(
-      { run: text, base: text },
-      {
-        setup: text,
-        setupInputs: (value): value is readonly string[] | false => value === false || texts(value),
-        verify: text,
-        remote: text,
-        history: oneOf('linear', 'merge'),
-        commitPerItem: isTrue,
-        batch: positive,
-        reverts: text,
-        revertsAlso: texts,
-        takesOut: texts,
-        accepts: texts,
-        acceptsTests: texts,
-        directory: text,
-        maxFileBytes: positive,
-        testChanges: oneOf('allow'),
-        checkChanges: oneOf('allow'),
-        testReport: text,
-        review: reviewSpec,
-        secondPass: (value) => value === true,
-      },
-    ),
-  },
-);
 
 const hookRecord = record<command.HookRecord>(
   {
@@ -315,6 +255,7 @@ const FIELDS: { readonly [Kind in keyof command.CommandFields]: FieldShapes<comm
   'cancel-run': [{ runId: text, reason: text }],
   'land-run': [{ runId: text, result: runResult }, { hostFence }],
   'record-target': [{ runId: text, reading: targetReading }, { hostFence }],
+  'add-usage': [{ taskId: text, usage }],
   'record-digest': [{ taskId: text, digest }, { usage }],
   'record-pulls': [{ runId: text, pulls: list(itemPull) }, { hostFence }],
   'follow-run': [{ runId: text, follow: followRecord }],

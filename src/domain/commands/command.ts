@@ -416,6 +416,8 @@ export interface CommandFields<Id extends TaskId = TaskId> extends QueueCommandF
   readonly 'land-run': HostFence & { readonly runId: string; readonly result: RunResult };
   /** Records what has become of the work that the run has delivered. From log level 14. */
   readonly 'record-target': HostFence & { readonly runId: string; readonly reading: TargetReading };
+  /** Counts a call of a model for a task, outside of its attempts. From log level 15. */
+  readonly 'add-usage': { readonly taskId: Id; readonly usage: Usage };
   /** Stores the rows of the closing message with a tester, and counts what they have cost. From log level 14. */
   readonly 'record-digest': { readonly taskId: Id; readonly digest: Digest; readonly usage?: Usage };
   /** Replaces the pull requests of the run's items. From log level 14. */

@@ -59,6 +59,7 @@ const COMMAND_LEVELS: Partial<Record<TaskCommand['kind'], number>> = {
   'record-digest': 14,
   'record-pulls': 14,
   'settle-checks': 15,
+  'add-usage': 15,
 };
 
 /** Each level that added fields to earlier commands, and the test for them, in ascending order. */

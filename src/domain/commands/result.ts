@@ -81,6 +81,7 @@ export interface ResultValues<Id extends TaskId = TaskId> extends QueueResultVal
   readonly 'cancel-run': { readonly runId: string };
   readonly 'land-run': { readonly runId: string };
   readonly 'record-target': { readonly runId: string };
+  readonly 'add-usage': { readonly taskId: FullId };
   readonly 'record-digest': { readonly taskId: FullId };
   readonly 'record-pulls': { readonly runId: string };
   readonly 'follow-run': { readonly runId: string };

@@ -424,6 +424,7 @@ const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('cancel-run'), runId: id, reason: line.default('') }),
   z.strictObject({ kind: z.literal('land-run'), hostFence, runId: id, result: runResult }),
   z.strictObject({ kind: z.literal('record-target'), hostFence, runId: id, reading: targetReading }),
+  z.strictObject({ kind: z.literal('add-usage'), taskId, usage: usageSchema }),
   z.strictObject({ kind: z.literal('record-digest'), taskId, digest, usage: usageSchema.exactOptional() }),
   z.strictObject({ kind: z.literal('record-pulls'), hostFence, runId: id, pulls: z.array(itemPull).max(MAX_REWRITES) }),
   z.strictObject({ kind: z.literal('follow-run'), runId: id, follow: followRecord }),

@@ -40,6 +40,7 @@ import type { RunRecord } from '../run/run-record.ts';
 import { settleChecks } from '../run/settle-checks.ts';
 import { takeRun } from '../run/succession.ts';
 import { recordTarget } from '../run/target.ts';
+import { addTaskUsage } from '../task/add-usage.ts';
 import { grant } from '../task/grant.ts';
 import { expire, renew } from '../task/lease.ts';
 import { note, prioritize, progress, release, reportUsage, retry, saveTurn, start } from '../task/lifecycle.ts';
@@ -467,6 +468,7 @@ const HANDLERS: { readonly [Kind in TaskCommand['kind']]: (change: Change, comma
   'land-run': landRun,
   'follow-run': followRun,
   'record-target': recordTarget,
+  'add-usage': addTaskUsage,
   'record-digest': recordDigest,
   'record-pulls': recordPulls,
   'delete-run': deleteRun,

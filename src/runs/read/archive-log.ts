@@ -11,7 +11,7 @@ import { followJson, resultJson } from '#domain/run/run.ts';
 import type { TargetReading } from '#domain/run/run-result.ts';
 import { markReverted, revertedAmong } from '#domain/task/reverts.ts';
 import { bareId } from '#domain/task/task-id.ts';
-import { NO_USAGE } from '#domain/task/usage.ts';
+import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { type RunArchive, readArchive, saveArchive } from '#swarm/data-dir/run-folder.ts';
 import type { HeadChange, RunLog } from './run-log.ts';
 
@@ -51,8 +51,16 @@ export function archiveLog(folder: SwarmFolder): RunLog | undefined {
     recordResult: (_runId, result) => save({ ...archive, run: { ...archive.run, result: resultJson(result) } }),
     recordTarget: (_runId, reading) => save({ ...archive, run: withReading(archive, reading) }),
     recordPulls: (_runId, pulls) => save({ ...archive, run: { ...archive.run, pulls } }),
+    addUsage: (taskId, usage) => save(withUsage(archive, find(taskId), usage)),
     recordFollow: (_runId, follow) => save({ ...archive, run: { ...archive.run, ...followJson(follow) } }),
   };
+}
+
+function withUsage(archive: RunArchive, task: RunArchive['tasks'][number] | undefined, usage: Usage): RunArchive {
+  const tasks = archive.tasks.map((one) =>
+    one === task ? { ...one, detail: { ...one.detail, usage: addUsage(one.detail.usage ?? NO_USAGE, usage) } } : one,
+  );
+  return { ...archive, run: { ...archive.run, usage: addUsage(archive.run.usage, usage) }, tasks };
 }
 
 function decided(archive: RunArchive, change: HeadChange): RunArchive {

@@ -58,6 +58,8 @@ export interface RunLog {
   recordResult(runId: string, result: RunResult): Promise<void>;
   recordTarget(runId: string, reading: TargetReading): Promise<void>;
   recordPulls(runId: string, pulls: readonly ItemPull[]): Promise<void>;
+  /** Counts a call of a model towards a task and its run. */
+  addUsage(taskId: string, usage: Usage): Promise<void>;
   /**
    * Stores the state of following the run's pull request.
    *
@@ -103,6 +105,7 @@ export function liveLog(client: TaskClient, options?: ExecuteOptions, clock?: Cl
     recordResult: (runId, result) => execute({ kind: 'land-run', runId, result }),
     recordTarget: (runId, reading) => execute({ kind: 'record-target', runId, reading }),
     recordPulls: (runId, pulls) => execute({ kind: 'record-pulls', runId, pulls }),
+    addUsage: (taskId, usage) => execute({ kind: 'add-usage', taskId, usage }),
     recordFollow: (runId, follow) => execute({ kind: 'follow-run', runId, follow }),
   };
 }

@@ -102,6 +102,7 @@ const COMMANDS: Readonly<Record<TaskCommand['kind'], LinkRole>> = {
   'cancel-run': 'operate',
   'land-run': 'operate',
   'record-target': 'operate',
+  'add-usage': 'operate',
   'record-digest': 'operate',
   'record-pulls': 'operate',
   'follow-run': 'operate',

@@ -87,6 +87,11 @@ const COMMANDS = [
   { kind: 'stop-run', runId: 'r', fence: 2 },
   { kind: 'report-run', runId: 'r', fence: 2, reason: 'outage' },
   { kind: 'settle-checks', runId: 'r', fence: 2, before: { verify: 'a' }, after: { setup: 'b' }, settings: '{}' },
+  {
+    kind: 'add-usage',
+    taskId: 'r/a',
+    usage: { turns: 1, inputTokens: 2, outputTokens: 3, cacheReadTokens: 0, cacheWriteTokens: 0, costMicros: 4 },
+  },
   { kind: 'renew-run', runId: 'r', fence: 2 },
   { kind: 'take-run', runId: 'r', fence: 2, host: 'beta', helpers: 'all', isStandIn: true },
   { kind: 'expire-run', runId: 'r', fence: 2, renewedAt: 3 },
