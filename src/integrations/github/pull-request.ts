@@ -16,11 +16,14 @@ import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { itemTitleOf } from '../pull-request/backlog-description.ts';
-import { bodyOf, titleOf } from '../pull-request/description.ts';
+import { bodyOf, bodyWithin, titleOf } from '../pull-request/description.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
 import { commitToPublish, publish } from '../pull-request/push.ts';
 import { baseRemoteOf, HOSTED, overridingRepository, pushRemoteOf } from '../pull-request/remotes.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
+
+/** The length of the generated part as the model that fills in a template reads it. */
+const MAX_REPORT_CHARS = 16_000;
 
 /** The `Opener` for GitHub and Enterprise Server. */
 export function gitHubOpener(gh: Tool, repository: string): Opener {
@@ -96,7 +99,7 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     const describe = (before: string): string => bodyOf(work, repository.path, before);
     if (open === undefined) {
       const title = work.pull ? itemTitleOf(work.pull) : titleOf(tasks, work.goal);
-      const body = describe(await pulls.template());
+      const body = describe(await readFilledTemplate(pulls, work));
       await confirm?.();
       return { url: await pulls.create({ head, title, body }), change: 'opened' };
     }
@@ -107,6 +110,15 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     if (!(error instanceof SwarmError)) throw error;
     throw reworded(error, `failed to ${step}: ${error.message}`);
   }
+}
+
+/** The repository's template, with the answers of `work` if it has any. Empty if there is no template. */
+async function readFilledTemplate(pulls: PullRequests, work: PullRequestWork): Promise<string> {
+  const template = (await pulls.template()).replace(/\r\n?/g, '\n');
+  if (template === '') return '';
+  const answers = await work.answerTemplate?.({ report: bodyWithin(work, MAX_REPORT_CHARS), template });
+  if (work.signal?.aborted) throw new SwarmError('STOPPED', 'interrupted');
+  return answers ? (await import('../pull-request/template.ts')).fillTemplate(template, answers) : template;
 }
 
 /** The pull requests whose branches are in `remote`, with any base, since a reviewer may have changed that. */

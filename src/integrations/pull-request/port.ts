@@ -32,6 +32,17 @@ export interface PullRequestWork extends Work {
   readonly signal?: AbortSignal;
   /** Called before each push, and before the pull request is created. Throws if the result is no longer to be published. */
   readonly confirm?: () => Promise<void>;
+  /** Called before the pull request is created, if the repository has a template. Undefined leaves that blank. */
+  readonly answerTemplate?: ((question: TemplateQuestion) => Promise<TemplateAnswers | undefined>) | undefined;
+}
+
+/** A repository's template for descriptions, and the generated part that will follow it. */
+export type TemplateQuestion = Readonly<Record<'report' | 'template', string>>;
+
+/** The texts to insert into a template, and the boxes to tick, by the numbers of its lines, counted from 1. */
+export interface TemplateAnswers {
+  readonly answers: readonly { readonly line: number; readonly text: string }[];
+  readonly ticks: readonly number[];
 }
 
 export interface Addition extends Pick<PullRequestWork, 'confirm' | 'place' | 'prePush' | 'signal'> {

@@ -1,0 +1,80 @@
+/**
+ * Inserts a model's answers into a repository's template for descriptions. The model only names lines, so every word of the
+ * template stays, and its own words are escaped like any other text of an agent.
+ */
+
+import type { Nodes } from 'mdast';
+import { fromMarkdown } from 'mdast-util-from-markdown';
+import { gfmTableFromMarkdown } from 'mdast-util-gfm-table';
+import { gfmTable } from 'micromark-extension-gfm-table';
+import type { TemplateAnswers } from './port.ts';
+import { replyText } from './text.ts';
+
+/** The most that all answers add, in UTF-16 code units. With the longest template, it leaves room for the generated part. */
+const MAX_ANSWERS_CHARS = 12_000;
+
+const EMPTY_BOX = /^([\s>]*(?:[-*+]|\d+[.)])\s+)\[ \]/;
+const LIST_MARKER = /^(?:[-*]|\d{1,2}\.) /;
+
+/**
+ * The English words by which a box shows that a person vouches for it: for reading or reviewing, for consent, for a test by
+ * hand, or for who wrote the change. The model is told to leave such boxes alone in any language.
+ */
+const ATTESTATION =
+  /\b(?:read|(?:self-?)?review\w*|approv\w+|agree\w*|accept(?:s|ed)?|acknowledge\w*|(?:certif|confirm|attest|declar|consent)\w*|underst\w+|aware|sign(?:ed)?|CLA|DCO|licen[cs]\w+|copyright|conduct|searched|manual(?:ly)?|by hand|locally|personally|myself|humans?|AI|LLMs?)\b/i;
+
+/** `template`, whose lines end with `\n`, with the answers and the permitted ticks. Lines that it lacks are ignored. */
+export function fillTemplate(template: string, { answers, ticks }: TemplateAnswers): string {
+  const lines = template.split('\n');
+  const blocks = listBlocks(
+    fromMarkdown(template, { extensions: [gfmTable()], mdastExtensions: [gfmTableFromMarkdown()] }),
+  );
+  const findBlock = (line: number): Block | undefined => blocks.find(({ end, start }) => start <= line && line <= end);
+  for (const line of ticks) {
+    const { end, start, type } = findBlock(line) ?? {};
+    if (type === 'paragraph' && start === line && !ATTESTATION.test(lines.slice(line - 1, end).join(' ')))
+      lines[line - 1] = lines[line - 1]?.replace(EMPTY_BOX, '$1[x]') ?? '';
+  }
+  const inserted = new Map<number, string[]>();
+  let room = MAX_ANSWERS_CHARS;
+  for (const { line, text } of answers) {
+    const escaped = escapeAnswer(text);
+    if (escaped === '' || escaped.length > room) continue;
+    room -= escaped.length + 2;
+    // Inside a comment an answer would be hidden, and it would break a table or a block of code.
+    const block = findBlock(line);
+    inserted.getOrInsert(block === undefined || block.isProse ? line : block.end, []).push(escaped);
+  }
+  const withAnswers = (line: string, at: number): string => {
+    const texts = inserted.get(at + 1);
+    return texts === undefined ? line : [line, ...texts].join('\n\n') + (lines[at + 1]?.trim() ? '\n' : '');
+  };
+  return lines.map(withAnswers).join('\n');
+}
+
+/** A block of Markdown that contains no other, with its first and last line, counted from 1. */
+interface Block {
+  readonly type: Nodes['type'];
+  readonly start: number;
+  readonly end: number;
+  /** Whether it is a paragraph without HTML, which may be divided between any two lines. */
+  readonly isProse: boolean;
+}
+
+function listBlocks(node: Nodes): readonly Block[] {
+  const { position, type } = node;
+  if (type === 'root' || type === 'blockquote' || type === 'list' || type === 'listItem')
+    return node.children.flatMap(listBlocks);
+  const isProse = type === 'paragraph' && node.children.every((child) => child.type !== 'html');
+  return [{ type, start: position?.start.line ?? 0, end: position?.end.line ?? 0, isProse }];
+}
+
+/** An answer with no other Markdown than paragraphs, lists and code spans. */
+function escapeAnswer(text: string): string {
+  const escapeLine = (line: string): string => {
+    const marker = LIST_MARKER.exec(line)?.[0] ?? '';
+    return marker + replyText(line.slice(marker.length));
+  };
+  const lines = text.trim().split(/\r\n?|\n/);
+  return lines.map((line) => escapeLine(line.trim())).join('\n');
+}
