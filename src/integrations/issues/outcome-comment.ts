@@ -56,7 +56,7 @@ function describeOutcome({ of = '', outcome, refusal }: IssueTry): readonly [fin
   if (refusal !== undefined) return REFUSALS[refusal];
   const other = nameIssue(of);
   if (outcome === 'given-up')
-    return ['this issue was not finished, and no change is proposed.', 'For another try, say what to do differently.'];
+    return ['this issue could not be finished.', 'For another try, say what to do differently.'];
   if (outcome === 'needless') {
     const finding =
       other === undefined ? 'this issue seems to need no change.' : `this issue is a duplicate of ${other}.`;

@@ -20,8 +20,8 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
 import { watchStopRequest } from '../record/stop-request.ts';
-import { type CommentContext, tellIssuesOfRun } from '../result/issue-comments.ts';
 import { endTimeOf, withinTimeLimit } from '../record/time-limit.ts';
+import { type CommentContext, tellIssuesOfRun } from '../result/issue-comments.ts';
 import { RealHostPort } from './adapter/host-port.ts';
 import { releaseRun } from './clean-up.ts';
 import { takeRunLock } from './lock.ts';
@@ -87,7 +87,7 @@ export async function executeRun(
     await trial?.stop();
     const report = { ...hosted, ...(reportFile !== undefined && { page: { file: reportFile, openFilter } }) };
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
-    await tellIssues(run, report, { ...context, signal: stop.signal });
+    await tellIssues(run, report, { ...context, signal: withinTimeLimit(stop.signal, context.timeLimit, endTimeOf) });
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });
     // A user who interrupts a run needs no notification of its end.
     await notifier?.end(stop.signal.aborted ? undefined : endOf(report));

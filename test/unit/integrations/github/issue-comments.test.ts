@@ -35,7 +35,7 @@ test.each<[Partial<IssueTry>, RegExp]>([
   [{ outcome: 'needless', of: '@eve' }, /seems to need no change\..*close it/s],
   [
     { outcome: 'given-up', account: `item-12 fails. ${'x'.repeat(900)}` },
-    /not finished.*> \\#\u200B12 fails\. x{1,600}…\n/s,
+    /not be finished.*> \\#\u200B12 fails\. x{1,600}…\n/s,
   ],
 ])('the comment on %j says so, and what to do next', (fields, text) => {
   expect(commentOf({ ...ASKED, ...fields })).toMatch(text);
