@@ -33,7 +33,7 @@ const GROUPS: readonly Group[] = [
   {
     name: 'landing options',
     from: 'run',
-    flags: '--into --no-into --with-base --pr --no-pr --no-pre-push --follow --no-follow --follow-bot',
+    flags: '--into --no-into --with-base --pr --no-pr --no-pre-push --no-comment --follow --no-follow --follow-bot',
   },
   {
     name: 'task options',
