@@ -1,5 +1,5 @@
 /** The issues of the mock of GitHub. Times are days of January 2020, unless a test gives a whole date. */
-import type { GitHubModel } from './github-model.ts';
+import type { GitHubModel, Pull } from './github-model.ts';
 
 type Time = number | string;
 
@@ -21,6 +21,7 @@ export interface MockIssue {
   comments?: [by: string, body: string, at?: Time, fields?: object][];
   assignees?: string[];
   parent?: number;
+  mentionedBy?: readonly Pull[];
 }
 
 const dateOf = (at: Time) => (typeof at === 'string' ? at : new Date(Date.UTC(2020, 0, at)).toISOString());
@@ -45,6 +46,12 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       ...{ actor: actor(login), createdAt: dateOf(at) },
     }));
     const reopenings = one.reopenedAt ? [{ __typename: 'ReopenedEvent', createdAt: one.reopenedAt }] : [];
+    const mentions = one.mentionedBy?.map(({ branch: headRefName, number: pull }) => {
+      const url = `https://${model.host}/acme/${model.name}/pull/${pull}`;
+      const source = { __typename: 'PullRequest', number: pull, headRefName, url };
+      return { __typename: 'CrossReferencedEvent', isCrossRepository: false, source };
+    });
+    const timeline = { CROSS_REFERENCED_EVENT: mentions, LABELED_EVENT: events, REOPENED_EVENT: reopenings };
     return {
       ...{ __typename: 'Issue', id: `I_${number}`, title: `Wish ${number}`, body: '', bodyHTML: '', state: 'OPEN' },
       ...{ ...one, ...authored(by), repository: { nameWithOwner: `acme/${model.name}` } },
@@ -53,7 +60,7 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       labels: list(events.map(({ label }) => label)),
       assignees: list(assignees.map((login) => ({ login, isViewer: login === viewer }))),
       timelineItems: ({ itemTypes }: { itemTypes: string[] }) =>
-        list(itemTypes.includes('LABELED_EVENT') ? events : reopenings),
+        list(itemTypes.flatMap((type) => timeline[type] ?? [])),
       lastEditedAt: edits.map(([, at]) => dateOf(at)).at(-1),
       userContentEdits: list(edits.map(([login, at]) => ({ editor: actor(login), editedAt: dateOf(at) }))),
       comments: list(

@@ -181,8 +181,7 @@ export class IssueNights {
   }
 
   /** Selects issues as `plan` does, and records that. With `isFresh`, it knows no earlier run or planning. */
-  async plan({ goal = '', isFresh = false, limit = 100, named = [] } = {}) {
-    const { top } = this.repository;
+  async plan({ goal = '', isFresh = false, limit = 100, named = [], top = this.repository.top } = {}) {
     const tool = ghOf(this.model);
     const gh = (...call) => {
       this.requests += 1;

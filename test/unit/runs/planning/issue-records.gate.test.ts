@@ -1,5 +1,6 @@
 /** The rules for an issue's standing that `weeks.gate.test.ts` does not reach, and what the user is told. */
 import { expect, test } from 'vitest';
+import { listIssueTries } from '#domain/item/issue-try.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
@@ -196,6 +197,58 @@ test('a comment between the plan and its run is news, also if a discarded plan h
   await it.plan();
   it.run({ 1: ENDS.asked }, 'land', { settings: '{"planId": "first"}' });
   expect((await it.plan()).numbers).toEqual([1]);
+});
+
+test.each([
+  { why: 'a budget that had ended', end: ENDS.failed, run: SPENT, isTaken: true },
+  {
+    why: 'a task that waits for a person',
+    end: { state: 'pending', delivery: 'skipped' },
+    meanwhile: (it, pull) => {
+      const [{ run, tasks }] = it.runs;
+      const parked = [{ ...tasks[0], state: 'parked', merged: false, code: 'QUESTION', reason: 'Which?' }];
+      const tries = listIssueTries({ ...run, ...WAITING }, parked);
+      pull.body = bodyOf({ goal: run.goal, run: { ...run, ...WAITING }, tasks: parked, tries, verify: [] }, 'acme/app');
+    },
+    line: '#1 was given up',
+  },
+  {
+    why: 'a rejection whose record has a later format',
+    meanwhile: (it, pull) => {
+      pull.body = pull.body.replace(/"format":1.*/, '"format":2,"issues":{"1":"done"}} -->');
+      it.model.close(pull);
+    },
+    line: 'needs a newer release',
+  },
+  {
+    why: 'a rejection and a hundred later pull requests',
+    meanwhile: (it, pull) => {
+      it.model.close(pull);
+      it.issue(1).mentionedBy = [pull];
+      for (let count = 0; count < 100; count += 1) it.model.open(`raft/later-${count}/result`);
+    },
+    line: '#1 had its pull request closed',
+  },
+])('an issue in a fresh clone after $why', async ({ end = ENDS.fixed, isTaken = false, line = '', meanwhile, run }) => {
+  const it = new IssueNights(1);
+  await it.plan();
+  const pull = it.run({ 1: end }, 'pr', run);
+  meanwhile?.(it, pull);
+  const { lines, numbers } = await it.plan({ isFresh: true });
+  expect(numbers.includes(1)).toBe(isTaken);
+  expect(lines.join('\n')).toContain(line);
+});
+
+test('a fresh clone fetches the commits of a squashed pull request, and so sees its revert', async () => {
+  const it = new IssueNights(1);
+  await it.plan();
+  it.merge(it.run({ 1: ENDS.fixed }, 'pr'), 'squash');
+  it.revert(1);
+  const { folder, git, top } = it.repository;
+  git('update-ref', 'refs/pull/1/head', it.runs[0].run.goal.items[0].commits[0].commit);
+  git('clone', '--quiet', '--no-local', top, `${folder}/fresh`);
+  const { lines } = await it.plan({ isFresh: true, top: `${folder}/fresh` });
+  expect(lines).toEqual(['planned again: #1 was reverted']);
 });
 
 test('a few lines name the waiting issues, and a hundred cost no more requests than four', async () => {
