@@ -94,7 +94,9 @@ export function bodyOf(work: Work, path: string, before = ''): string {
 function recordOf(work: Work, path: string, before: string): string {
   const record = findTryRecord(before);
   const earlier = record ? listRecordedTries(record, { path, createdAt: 0, pullRequest: '' }) : [];
-  return formatTryRecord([...earlier.filter(({ isUnreadable }) => !isUnreadable), ...listProposedTries(work)], path);
+  const known = new Set(work.tries?.map(({ source }) => source));
+  const kept = earlier.filter(({ isUnreadable, source }) => !isUnreadable && !known.has(source));
+  return formatTryRecord([...kept, ...listProposedTries(work)], path);
 }
 
 /** The generated part of the description, cut to `maxChars`. It closes no issue without `path`, and ends with `record`. */
