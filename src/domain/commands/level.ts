@@ -343,6 +343,7 @@ function usesLevel15(command: TaskCommand): boolean {
 
 /** Whether the command has a field for a fact that earlier levels have only as a sentence. */
 function usesCauses(command: TaskCommand): boolean {
+  if (command.kind === 'land-run') return 'refusal' in command.result || 'remote' in command.result;
   if (command.kind === 'reject-merge') return 'fixedOfBase' in command.rejection;
   if (command.kind === 'report-run') return command.issues?.changes.some((change) => 'causes' in change) === true;
   if (command.kind === 'note') return 'whyUndivided' in command || 'instructions' in command;

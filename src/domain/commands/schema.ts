@@ -34,6 +34,7 @@ import {
 } from '#base/limits/tasks.ts';
 import { MAX_DIGEST_ROWS } from '../goal/digest.ts';
 import { ISSUE_CAUSES } from '../item/issue-reading.ts';
+import { DELIVERY_REFUSALS } from '../run/run-result.ts';
 import { GRANT_SCOPES, MAX_DENIALS, MAX_GRANTED_CHARS } from '../task/denial.ts';
 import { isDirectoryPath } from '../task/directory.ts';
 import {
@@ -229,6 +230,8 @@ const runResult = z.strictObject({
   pullRequest: line.exactOptional(),
   error: output.exactOptional(),
   setup: output.exactOptional(),
+  refusal: z.enum(DELIVERY_REFUSALS).exactOptional(),
+  remote: line.exactOptional(),
 });
 
 const taskCommand: z.ZodType<TaskCommand> = z.discriminatedUnion('kind', [

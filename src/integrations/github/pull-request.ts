@@ -1,4 +1,4 @@
-import { ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
+import { hasKind, ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
 import { landCommand } from '#views/landing-text.ts';
 import {
   commitOf,
@@ -18,7 +18,7 @@ import type { Tool } from '../import/tool.ts';
 import { itemTitleOf } from '../pull-request/backlog-description.ts';
 import { bodyOf, bodyWithin, titleOf } from '../pull-request/description.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
-import { commitToPublish, publish } from '../pull-request/push.ts';
+import { asRefusal, commitToPublish, publish } from '../pull-request/push.ts';
 import { baseRemoteOf, HOSTED, overridingRepository, pushRemoteOf } from '../pull-request/remotes.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
 
@@ -101,7 +101,7 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
       const title = work.pull ? itemTitleOf(work.pull) : titleOf(tasks, work.goal);
       const body = describe(await readFilledTemplate(pulls, work));
       await confirm?.();
-      return { url: await pulls.create({ head, title, body }), change: 'opened' };
+      return { url: await pulls.create({ head, title, body }).catch(markRefusal), change: 'opened' };
     }
     step = `update the description of pull request ${open.url}, whose commits were pushed`;
     await pulls.updateBody(open, describe);
@@ -119,6 +119,10 @@ async function readFilledTemplate(pulls: PullRequests, work: PullRequestWork): P
   const answers = await work.answerTemplate?.({ report: bodyWithin(work, MAX_REPORT_CHARS), template });
   if (work.signal?.aborted) throw new SwarmError('STOPPED', 'interrupted');
   return answers ? (await import('../pull-request/template.ts')).fillTemplate(template, answers) : template;
+}
+
+function markRefusal(error: unknown): never {
+  throw hasKind(error, 'service') ? asRefusal(error, 'request') : error;
 }
 
 /** The pull requests whose branches are in `remote`, with any base, since a reviewer may have changed that. */
