@@ -148,15 +148,15 @@ export class RunMonitor {
     return this.#isStoppedByOther;
   }
 
-  /** Pauses the run, and waits a few seconds for running tasks to finish. */
-  async drain(): Promise<void> {
+  /** Pauses the run, and waits up to `graceMs` for running tasks to finish. */
+  async drain(graceMs: number = DRAIN_TIMEOUT_MS): Promise<void> {
     if (this.#phase === 'settled') return;
     const { client, clock, onEvent } = this.#options;
     onEvent({ type: 'draining' });
     await client.execute({ kind: 'pause', reason: 'the run was interrupted' });
     if (this.#isIdle()) return;
     this.#grace = new AbortController();
-    await pause(clock, DRAIN_TIMEOUT_MS, this.#grace.signal);
+    await pause(clock, graceMs, this.#grace.signal);
   }
 
   /**

@@ -61,6 +61,8 @@ export class Tenure implements TenureSteps {
   #trial: Promise<void> | undefined;
   readonly #closing = new AbortController();
   #stopReason: string | undefined;
+  /** Set when the time limit stops the run, which leaves no time for a grace period. */
+  #isOutOfTime = false;
 
   constructor(run: PlannedRun, options: HostLoopOptions, raise: (alarm: Alarm) => AlarmEffect) {
     this.#run = run;
@@ -117,7 +119,10 @@ export class Tenure implements TenureSteps {
     if (signal.aborted) interrupt();
     else signal.addEventListener('abort', interrupt, { signal: this.#over.signal });
     if (timeLimit !== undefined)
-      this.#at(stopTimeOf(timeLimit), () => this.#alarm({ kind: 'obstructed', reason: describeTimeLimit(timeLimit) }));
+      this.#at(stopTimeOf(timeLimit), () => {
+        this.#isOutOfTime = true;
+        this.#alarm({ kind: 'obstructed', reason: describeTimeLimit(timeLimit) });
+      });
     const { folder, held, sharing, unfenced } = await this.#workplace.start(async (log, admission) => ({
       ...admission,
       unfenced: log,
@@ -144,7 +149,7 @@ export class Tenure implements TenureSteps {
   }
 
   async drain(): Promise<void> {
-    await Promise.race([this.#monitor.settled, this.#monitor.drain()]);
+    await Promise.race([this.#monitor.settled, this.#monitor.drain(this.#isOutOfTime ? 0 : undefined)]);
     await this.#preparing;
   }
 

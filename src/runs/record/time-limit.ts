@@ -21,7 +21,7 @@ export interface TimeLimit {
 const RESERVED_SHARE = 1 / 4;
 const MIN_RESERVE_MS: Millis = 10 * 60_000;
 const MAX_RESERVED_SHARE = 1 / 2;
-/** The time for the grace period of running tasks, the report and the notification. */
+/** The time for the stop of the workers, the report and the notification. */
 const SHUTDOWN_MS: Millis = 60_000;
 const MAX_SHUTDOWN_SHARE = 1 / 6;
 /** The longest delay of a timer, about 25 days. */
