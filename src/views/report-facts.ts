@@ -7,7 +7,7 @@ import { type Finding, isOpenFinding, listFindingItems } from '#domain/findings/
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { listMergedCommits } from '#domain/item/division.ts';
 import type { ItemJson, TestProof } from '#domain/item/item.ts';
-import { PROOF_OUTCOMES } from '#domain/item/item.ts';
+import { isOutOfTime, PROOF_OUTCOMES } from '#domain/item/item.ts';
 import { hasState, itemState, ownState, takesFollowUp } from '#domain/item/item-state.ts';
 import { namesChangedFiles } from '#domain/queue/queue-record.ts';
 import type { EarlierTests } from '#domain/task/evidence.ts';
@@ -110,7 +110,7 @@ export function deriveReport(
       item,
       wait,
       findings: findings.flatMap((fact) => (fact.items.includes(item) ? fact.finding : [])),
-      needsUser: (takesFollowUp(item) && !isDismissed(item, goal)) || wait !== undefined,
+      needsUser: (takesFollowUp(item) && !isDismissed(item, goal) && !isOutOfTime(item)) || wait !== undefined,
       isDismissed: isDismissed(item, goal),
       hasLandedEarly: isRestDue && ownState(item).is === 'done' && itemState(item).delivery === 'landed',
     };

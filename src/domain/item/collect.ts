@@ -22,7 +22,7 @@ export interface ItemVerdicts {
   readonly startedAt: number;
 }
 
-type Outcome = Pick<ItemJson, 'brokenTests' | 'damage' | 'evidence' | 'of' | 'reason' | 'state' | 'triedIn'>;
+type Outcome = Pick<ItemJson, 'brokenTests' | 'cause' | 'damage' | 'evidence' | 'of' | 'reason' | 'state' | 'triedIn'>;
 
 interface RunFacts {
   readonly goal: RunGoal;
@@ -187,7 +187,11 @@ function claimedOutcome(
   { tasks, work }: Record<'tasks' | 'work', readonly TaskJson[]>,
 ): Outcome {
   if (tasks.some(({ cancelledBy }) => cancelledBy === 'time-limit'))
-    return { state: 'unmet', reason: 'the time limit was reached before it was finished' };
+    return {
+      state: 'unmet',
+      cause: { kind: 'time-limit' },
+      reason: 'the time limit was reached before it was finished',
+    };
   const dropped = tasks.find(({ state }) => state === 'cancelled' || (state === 'blocked' && isFinal(work)));
   if (dropped !== undefined) return { state: 'unmet', reason: `task ${bareId(dropped.id)} is ${dropped.state}` };
   if (!allCompleted(tasks)) return { state: 'pending' };

@@ -29,7 +29,7 @@ export interface IssueTry {
   readonly isHeld?: boolean;
   /** Whether the run waits, and will take the work out if its pull request is closed. */
   readonly takesOutRejected?: boolean;
-  /** Whether a cancel or the budget has ended the work, so that the issue has not had its turn. */
+  /** Whether a cancel, the budget or a time limit has ended the work, so that the issue has not had its turn. */
   readonly isCutShort?: boolean;
   /** When it started: wall clock in ms. The tries of one run have the same start. */
   readonly startedAt: number;
@@ -83,6 +83,8 @@ export function listIssueTries(
       return source == null ? [] : { ...describeTask(task, run), source };
     }),
   ];
+  // Nobody may be there to resume a night that has not delivered its work in time.
+  const hasRunOutOfTime = state === 'interrupted' && run.budget.reserve?.of === 'time';
   return work.flatMap(({ isHeld, hasLandedEarly, pullRequest, source, ...issueTry }) => {
     if (source === undefined) return [];
     const landedOn = result?.into ?? (hasLandedEarly ? landedPart?.into : undefined);
@@ -93,6 +95,7 @@ export function listIssueTries(
       ...(isUndelivered && state !== 'cancelled' && present({ refusal: result?.refusal })),
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
       ...{ isHeld: isHeld && !hasEnded(state) && !hasLandedEarly, landedOn },
+      ...(hasRunOutOfTime && !hasLandedEarly && proposedIn === undefined && { isHeld: false, isCutShort: true }),
       isMerged: hasLandedEarly && landedOn === undefined,
       pullRequest: proposedIn,
       takesOutRejected: goal?.unfinished !== undefined && state !== 'running',
@@ -164,9 +167,10 @@ function findOutcome(item: ItemJson, run: RunJson, tasks: readonly TaskJson[]): 
   }
 }
 
-/** Whether a run had no budget left to plan the repair of the item with these `tasks`, or to do it. */
+/** Whether a run had no budget or time left to plan the repair of the item with these `tasks`, or to do it. */
 function lackedBudget({ budget }: RunJson, { all, tasks }: Record<'all' | 'tasks', readonly TaskJson[]>): boolean {
-  const wasPlanned = all.some(({ role, state }) => role === 'planner' && state === 'completed');
+  // A planner that the reserve has dismissed is completed too, but has no result.
+  const wasPlanned = all.some(({ result, role, state }) => role === 'planner' && state === 'completed' && result);
   const isSpent = (budget.exhausted ?? budget.reserve) !== undefined;
   return isSpent && (!wasPlanned || tasks.some(({ state }) => state !== 'completed'));
 }

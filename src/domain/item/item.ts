@@ -70,6 +70,8 @@ export type ItemCause =
   | { readonly kind: 'dismissed' }
   /** It changes a workflow, which the token may not push. */
   | { readonly kind: 'unpushable' }
+  /** A time limit has cancelled one of its tasks. The next night takes it without the user. */
+  | { readonly kind: 'time-limit' }
   /** It needs the items with these ids, which were taken out. */
   | { readonly kind: 'needs'; readonly items: readonly string[] };
 
@@ -124,6 +126,11 @@ export interface ItemJson extends Pick<ItemOutcome, 'of' | 'reason'>, Pick<Plann
 /** Whether an outcome or a state says that the run is to build nothing for its item. */
 export function needsNoWork(state: ItemJson['state'] | ItemOutcome['is']): state is 'duplicate' | 'no-change' | 'open' {
   return state === 'duplicate' || state === 'no-change' || state === 'open';
+}
+
+/** Whether a time limit has left the item for the next night. */
+export function isOutOfTime({ cause }: ItemJson): boolean {
+  return cause?.kind === 'time-limit';
 }
 
 /** The answer with which a user accepts the `damage` of an item. */

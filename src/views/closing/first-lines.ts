@@ -1,7 +1,7 @@
 /** The first lines of the closing message: what is done, where it is, and what has verified it. */
 
 import { counted } from '#base/values/text.ts';
-import type { ItemJson } from '#domain/item/item.ts';
+import { type ItemJson, isOutOfTime } from '#domain/item/item.ts';
 import { hasState, type ItemState, isClaimed } from '#domain/item/item-state.ts';
 import { listItemsElsewhere } from '#domain/item/later-outcomes.ts';
 import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
@@ -11,6 +11,8 @@ import type { ReportedItem } from '../item-report.ts';
 import type { Report } from '../report-facts.ts';
 import { isCheckedEarlier } from '../run-result.ts';
 import type { ItemMarkup } from './names.ts';
+
+const OUT_OF_TIME = 'left for the next night, because the time limit was reached';
 
 /** `place` says where the commits are, as the end of the first sentence. */
 export function listFirstLines(report: Report, place: string, markup: ItemMarkup): readonly string[] {
@@ -32,6 +34,7 @@ export function listFirstLines(report: Report, place: string, markup: ItemMarkup
     ...say(waiting, 'needs you', 'need you'),
     ...say(dismissed, 'is no longer wanted', 'are no longer wanted'),
     ...say(inState('unmet', 'to-take-out'), 'is not done', 'are not done'),
+    ...say(inState('left-out').filter(isOutOfTime), `is ${OUT_OF_TIME}`, `are ${OUT_OF_TIME}`),
     ...say(inState('pending'), 'is unfinished', 'are unfinished'),
     ...say(inState('reverted'), 'was reverted', 'were reverted'),
     ...listSharing(report).flatMap((some) => say(some, 'share a commit')),

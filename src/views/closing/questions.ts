@@ -1,7 +1,7 @@
 /** The sections of the closing message about what gets no further without the user. */
 
 import { oneLine } from '#base/values/text.ts';
-import { ACCEPTING_ANSWER, type ItemJson } from '#domain/item/item.ts';
+import { ACCEPTING_ANSWER, type ItemJson, isOutOfTime } from '#domain/item/item.ts';
 import { hasState, itemState, takesFollowUp } from '#domain/item/item-state.ts';
 import { formatItemArgument } from '../item-names.ts';
 import type { Report } from '../report-facts.ts';
@@ -30,7 +30,7 @@ export function listQuestions(
   { isOnPullRequest, markup }: { readonly isOnPullRequest: true | undefined; readonly markup: ItemMarkup },
 ): { readonly rows: readonly string[]; readonly advice: readonly string[] } {
   const items = all
-    .flatMap(({ isDismissed, item }) => (takesFollowUp(item) && !isDismissed ? item : []))
+    .flatMap(({ isDismissed, item }) => (takesFollowUp(item) && !isDismissed && !isOutOfTime(item) ? item : []))
     .toSorted((a, b) => Number(hasState(b, 'open')) - Number(hasState(a, 'open')));
   const rows = items.map((item) => {
     const [{ of, reason, title }, { evidence, is }] = [item, itemState(item)];

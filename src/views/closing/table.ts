@@ -1,6 +1,6 @@
 /** The table that goes with the closing message. Its texts are plain, because a cell has rules of its own. */
 
-import type { ItemJson, TestProof } from '#domain/item/item.ts';
+import { type ItemJson, isOutOfTime, type TestProof } from '#domain/item/item.ts';
 import { hasState, isClaimed } from '#domain/item/item-state.ts';
 import { findProposedCommit, type ItemPull } from '#domain/item/pulls.ts';
 import { nameItem, withItemNames } from '../item-names.ts';
@@ -60,7 +60,7 @@ export function listIssueRows(
       change: (isDone && subjects?.get(own?.commit ?? '')) || item.title,
       outcome: isDone && !isClaimed(item) && !hasLandedEarly ? '' : withItemNames(outcomeText(entry), items),
       evidence: isDone ? proof : withItemNames(wait?.reason ?? explainOutcome(item) ?? '', items),
-      isExplained: needsUser || isDismissed,
+      isExplained: needsUser || isDismissed || isOutOfTime(item),
     };
   });
 }

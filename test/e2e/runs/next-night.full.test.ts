@@ -25,6 +25,22 @@ const AGENT = `: \${TASK_ID:=plan}; cp "$1" "$here/prompt-$TASK_ID"
       echo right >>"\${TASK_ID%-follow-up}"; echo DONE ;;
   esac`;
 
+test('a night with a coder that hangs ends within its time limit, proposes what is finished, and leaves the rest', async () => {
+  const backlog = new BacklogProject(NUMBERS.map((number) => ({ number, title: `Wish ${number}` })));
+  const agent = backlog.agent(`[ "$TASK_ID" != t2 ] || sleep 600\n${AGENT}`);
+  const plan = ['plan', '--label', 'ready', '--executor', agent, '--verify', 'true', '--no-review', '--force'];
+  const startedAt = Date.now();
+  const night = await backlog.command(...plan, '--run', '--yes', '--agents', '1', '--pr', '--time-limit', '80s');
+  expect(Date.now() - startedAt).toBeLessThan(80_000);
+  expect(night.stdout, night.stderr).toContain('#2, #3 and #4 are left for the next night');
+  expect([(await backlog.show()).run.state, backlog.github.pull.body.match(/Closes #\d+/g)]).toEqual([
+    'finished',
+    ['Closes #1'],
+  ]);
+  await backlog.command(...plan);
+  expect(backlog.project.read('prompt-plan').match(/(?<=## )item-\d+/g)).toEqual(['item-2', 'item-3', 'item-4']);
+}, 180_000);
+
 test('the next night skips the issues of a waiting run, and skipped items get another try after a squash', async () => {
   const backlog = new BacklogProject(NUMBERS.map((number) => ({ number, title: `Wish ${number}` })));
   const { bare, project, repository } = backlog;

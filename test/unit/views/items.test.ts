@@ -3,7 +3,7 @@ import { withLaterRun } from '#domain/item/later-outcomes.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { factsOf, landingOf } from '#runs/land/landing-outcome.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
-import { withLaterFindings, withLaterItems } from '#runs/read/later-items.ts';
+import { withLaterFindings, withLaterItems, withLaterNights } from '#runs/read/later-items.ts';
 import { reportLines } from '#surfaces/cli/view/run-report.ts';
 import { goalView } from '#surfaces/mcp/goal-view.ts';
 import { closingLines } from '#views/fixed-issues.ts';
@@ -109,6 +109,24 @@ test('beside a landed run, an answered item is done only when its follow-up has 
     'pending',
     'open',
   ]);
+});
+
+test.each([
+  { why: 'has done it again', item: {}, note: 'tried again in run later: https://github.com/acme/app/pull/9' },
+  { why: 'has failed', item: { state: 'unmet', pullRequest: undefined }, note: 'tried again in run later' },
+  { why: 'had no time for it', item: { state: 'unmet', delivery: 'skipped', evidence: undefined } },
+  { why: 'had another issue', item: { source: 'acme/other#1' } },
+  { why: 'was cancelled', night: { state: 'cancelled', pulls: undefined, result: null } },
+  { why: 'came first', night: { createdAt: 0 } },
+])('a done item keeps its outcome if another night $why, and says: $note', ({ item, night, note }) => {
+  const log = checked();
+  const run = { ...log.run('r'), createdAt: 1 };
+  const items = [{ ...run.goal.items[0], pullRequest: 'https://github.com/acme/app/pull/9', ...item }];
+  const later = { ...run, id: 'later', key: 'later', createdAt: 2, goal: { ...run.goal, items }, pulls: [], ...night };
+  const { goal } = withLaterNights(run, [later, run]);
+  expect(goal.items[0]).toMatchObject(run.goal.items[0]);
+  const [row] = writeLongReport(deriveReport(goal, log.tasks)).backlog[0].items;
+  expect(row.notes.find((one) => one.startsWith('tried'))).toBe(note);
 });
 
 /** A night whose items `i1` and `i2` the run `later` has taken over, with the `concerns` of its coder. */

@@ -27,9 +27,8 @@ export function runLine(event: ProgressEvent): string {
     case 'paused':
       return `paused     no new assignments: ${plain(event.reason)}`;
     case 'budget':
-      return event.exhausted === undefined
-        ? 'budget     available again, scheduling resumed'
-        : `budget     exhausted, no new assignments: ${plain(event.exhausted)}`;
+      if (event.exhausted === undefined) return 'budget     available again, scheduling resumed';
+      return `${event.hasReserve ? 'reserve   ' : 'budget     exhausted, no new assignments:'} ${plain(event.exhausted)}`;
     case 'account':
       return `account    ${plain(event.words)}`;
     case 'resumed':

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { LANDING_SOURCE } from '#domain/goal/goal.ts';
+import { listIssueTries } from '#domain/item/issue-try.ts';
+import { toJson } from '#domain/task/task-json.ts';
 import { NO_USAGE } from '#domain/task/usage.ts';
 import { resumeArguments } from '#views/interruption.ts';
 import { GoalLog } from '../../../support/domain/goal-log.ts';
@@ -157,4 +159,84 @@ test.each([
   if (isMerged) log.work('fix');
   else log.ok({ kind: 'release', ...log.held('fix'), reason: 'stopped' });
   expect([log.states.fix, log.due]).toEqual([fix, isMerged ? { kind: 'add' } : undefined]);
+});
+
+describe('at the reserve of a time limit', () => {
+  const TICKETS = new Map([
+    ['i1', 'first'],
+    ['i2', 'second'],
+  ]);
+  const runOutOfTime = (log: ReserveLog) =>
+    log.apply({ kind: 'report-run', ...log.hosted, reason: '', timeReserve: { limit: 3_600_000, kept: 900_000 } });
+  const triesOf = (log: ReserveLog) =>
+    listIssueTries(log.run('r'), [...log.machine.tasks.values()].map(toJson), TICKETS);
+  /** Whether the next night leaves each item alone, because it is held or has had its attempt. */
+  const areLeftAlone = (log: ReserveLog) =>
+    triesOf(log).map(({ isCutShort, isHeld, outcome }) => isHeld || (outcome !== 'unfinished' && !isCutShort));
+
+  test.each([
+    { why: 'runs', prepare: (log: ReserveLog) => log.held('b') },
+    { why: 'has not started', prepare: () => undefined },
+  ])('a task that $why is cancelled, and the finished item is checked and lands', ({ prepare }) => {
+    const log = new ReserveLog({});
+    log.work('a');
+    prepare(log);
+    expect(runOutOfTime(log).events).toContainEqual(expect.objectContaining({ type: 'budget', hasReserve: true }));
+    expect([log.states.b, log.close()]).toEqual(['cancelled', 'WRONG_STATE']);
+    log.judge(log.addCheck(), 'met');
+    expect(log.close()).toBe('landing');
+    expect(log.goal?.items).toMatchObject([
+      { state: 'done' },
+      { delivery: 'skipped', reason: 'the time limit was reached before it was finished' },
+    ]);
+    expect(areLeftAlone(log)).toEqual([true, false]);
+  });
+
+  test('work in the merge queue still merges, and a later task does not start', () => {
+    const log = new ReserveLog({});
+    log.held('a');
+    log.enqueue('a');
+    runOutOfTime(log);
+    log.merge('a');
+    log.add('c');
+    expect(log.states).toMatchObject({ b: 'cancelled', c: 'cancelled' });
+    expect(log.task('r/a').phase.state).not.toBe('cancelled');
+  });
+
+  test('a task that waits for the user keeps its item', () => {
+    const log = new ReserveLog({});
+    log.work('a');
+    log.stop('b', { code: 'QUESTION' });
+    runOutOfTime(log);
+    log.judge(log.addCheck(), 'met');
+    expect([log.close(), log.run('r').state, areLeftAlone(log)]).toEqual(['stopped', 'needs-review', [true, true]]);
+  });
+
+  test('a running planner is dismissed, and the item that it was to repair has had no attempt', () => {
+    const log = new ReserveLog({});
+    log.work('a');
+    log.ok({ kind: 'cancel', taskId: 'r/b', reason: 'dropped' });
+    log.judge(log.addCheck(), 'unmet');
+    log.held('replan');
+    runOutOfTime(log);
+    expect([log.states.replan, log.goal?.items?.[0]?.delivery]).toEqual(['completed', 'to-take-out']);
+    expect(triesOf(log)[0]?.isCutShort).toBe(true);
+  });
+
+  test('a run that stops before its verdict holds no item, until a resume lifts the reserve', () => {
+    const log = new ReserveLog({});
+    log.work('a');
+    runOutOfTime(log);
+    log.addCheck();
+    log.ok({ kind: 'stop-run', ...log.hosted });
+    expect([resumeArguments(log.run('r')), areLeftAlone(log)]).toEqual(['runs resume r', [false, false]]);
+    log.resumeWith({});
+    expect([log.budget.reserve, log.schedule(), areLeftAlone(log)]).toEqual([undefined, ['r/check'], [true, false]]);
+  });
+
+  test('a run that waits for every item has no reserve', () => {
+    const log = new ReserveLog({}, { unfinished: undefined });
+    runOutOfTime(log);
+    expect([log.budget.reserve, log.states.a]).toEqual([undefined, 'queued']);
+  });
 });
