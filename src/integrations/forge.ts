@@ -68,6 +68,8 @@ export interface OwnReply {
   readonly body: string;
   /** Oldest first. */
   readonly answers: readonly Answer[];
+  /** Another account has posted it, so it cannot be extended. */
+  readonly isForeign?: true;
   /** The user has commented since, in the same thread or in the conversation. */
   readonly hasResponse: boolean;
 }
@@ -93,6 +95,8 @@ export interface PullRequestState {
   readonly whyChecksMissing?: string;
   /** Oldest first, without drafts and our replies. */
   readonly comments: readonly Comment[];
+  /** The `data` of our latest note. */
+  readonly note?: string;
   /** The user has started a review. A new reply in a thread would become part of it, and be invisible to others. */
   readonly hasDraftReview: boolean;
 }
@@ -114,6 +118,12 @@ export interface Reply extends Answer {
   readonly commit?: string;
 }
 
+/** A comment of ours on the pull request itself. Its `data` is hidden. */
+export interface RoundNote {
+  readonly text: string;
+  readonly data: string;
+}
+
 /**
  * Bound to one pull request. A method that fails throws a SwarmError, whose kind tells an outage or a rate limit from a
  * refusal. Nothing here approves, merges or resolves.
@@ -133,4 +143,5 @@ export interface Forge {
   reportOf(check: Check): Promise<FailureReport>;
   /** Posts the reply to a comment, or extends it. Does nothing if that already ends with this answer. */
   reply(comment: Comment, reply: Reply): Promise<void>;
+  leaveNote(note: RoundNote): Promise<void>;
 }

@@ -147,6 +147,7 @@ export async function forgeFor(
     canWrite: (login) => forge.canWrite(login),
     rerun: (rerunId) => forge.rerun(rerunId),
     reportOf: (check) => forge.reportOf(check),
+    leaveNote: async (note) => forge.leaveNote((await openFilter())(note)),
     async reply(comment, reply) {
       const filter = await openFilter();
       // The reply may quote the comment.

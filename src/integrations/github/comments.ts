@@ -1,7 +1,7 @@
 /** Interprets the three kinds of feedback on GitHub, and writes and recognizes our replies. */
 import { present } from '#base/values/present.ts';
 import { shortened } from '#base/values/text.ts';
-import type { Answer, Author, Comment, OwnReply, Reply, Thread } from '../forge.ts';
+import type { Answer, Author, Comment, OwnReply, Reply, RoundNote, Thread } from '../forge.ts';
 import { markdownText, replyText } from '../pull-request/text.ts';
 import { asksNothing } from '../remarks.ts';
 import type { CommentNode, DismissalNode, ThreadNode } from './queries.ts';
@@ -41,8 +41,41 @@ function isReply({ body }: Posted): boolean {
   return body.startsWith('<!-- raft-manager reply ');
 }
 
-/** The feedback, oldest first. Anyone can write a marker, so only the user's own replies count as answers. */
-export function commentsOf(posted: readonly Posted[]): readonly Comment[] {
+/** The logins of the other people who have posted what looks like our reply. */
+export function listRepliers(posted: readonly Posted[]): readonly string[] {
+  const others = posted.filter((one) => isReply(one) && !one.viewerDidAuthor);
+  return [...new Set(others.flatMap(({ author }) => (author?.__typename === 'User' ? author.login : [])))];
+}
+
+/**
+ * Our replies and notes. Anyone can write a marker, and nights may use different accounts. So, as with a pull request, the author
+ * must be the user, an app, or one of the `repliers` who have write access.
+ */
+function listReplies(posted: readonly Posted[], repliers: readonly string[]): readonly Posted[] {
+  const isTrusted = ({ author, viewerDidAuthor }: Posted): boolean =>
+    viewerDidAuthor ||
+    author?.__typename === 'Bot' ||
+    (author?.__typename === 'User' && repliers.includes(author.login));
+  return posted.filter((one) => isReply(one) && isTrusted(one));
+}
+
+/** A note starts like a reply, so that no release takes it for feedback. Its data is encoded, because it must not end the marker. */
+const NOTE = /^<!-- raft-manager reply note=([0-9a-f]+) -->/;
+
+export function noteBody({ data, text }: RoundNote): string {
+  return `<!-- raft-manager reply note=${Buffer.from(data).toString('hex')} -->\n**raft-manager** (automated): ${replyText(text)}`;
+}
+
+/** The data of our latest note. */
+export function findNote(posted: readonly Posted[], repliers: readonly string[]): string | undefined {
+  const encoded = listReplies(posted, repliers)
+    .flatMap(({ body }) => NOTE.exec(body)?.[1] ?? [])
+    .at(-1);
+  return encoded && Buffer.from(encoded, 'hex').toString();
+}
+
+/** The feedback, oldest first. `repliers`: those of `listRepliers` who have write access. */
+export function commentsOf(posted: readonly Posted[], repliers: readonly string[] = []): readonly Comment[] {
   const feedback = posted
     .filter((one) => !isReply(one) && one.state !== 'PENDING' && one.body.trim() !== '')
     .toSorted((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt));
@@ -51,13 +84,19 @@ export function commentsOf(posted: readonly Posted[]): readonly Comment[] {
   const responses = feedback.filter(({ body, viewerDidAuthor }) => viewerDidAuthor && !asksNothing(body, bots));
   const usersLatest = new Map(responses.map((one) => [one.thread?.id, one]));
   const replies = new Map<string, OwnReply>();
-  for (const reply of posted.filter((one) => isReply(one) && one.viewerDidAuthor)) {
-    const { body, createdAt, id, lastEditedAt, thread } = reply;
+  for (const reply of listReplies(posted, repliers)) {
+    const { body, createdAt, id, lastEditedAt, thread, viewerDidAuthor } = reply;
     const markers = [...body.matchAll(MARKER)];
     const answers = markers.map(([, , revision, outcome]) => ({ revision, outcome }) as Answer);
     const hasResponse =
       Date.parse(usersLatest.get(thread?.id)?.createdAt ?? '') > Date.parse(lastEditedAt ?? createdAt);
-    replies.set(markers[0]?.[1] ?? '', { id, body, answers, hasResponse });
+    replies.set(markers[0]?.[1] ?? '', {
+      id,
+      body,
+      answers,
+      hasResponse,
+      ...(!viewerDidAuthor && { isForeign: true }),
+    });
   }
   const byWriters = posted.filter((one) => one.authorCanPushToRepository && one.author?.__typename === 'User');
   const writers = new Set(byWriters.map(({ author }) => author?.login));

@@ -4,14 +4,25 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_PULL_REQUEST_ITEMS } from '#base/limits/tasks.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { sha256Of } from '#base/shell/digest.ts';
+import { present } from '#base/values/present.ts';
 import type { Mergeability } from '#domain/run/follow.ts';
-import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply } from '../forge.ts';
+import type { Check, Comment, FailureReport, Forge, Poll, PullRequestState, Reply, RoundNote } from '../forge.ts';
 import { type GhRequest, ghErrorOf, runGh, tryGh } from '../import/gh.ts';
 import { permissionOf } from '../import/github-access.ts';
 import { type Repository, repositoryAt } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { checksOf, isOfPush, logExcerpt, TIMEOUT_ANNOTATION } from './checks.ts';
-import { commentsOf, hasAnswer, isStaleApproval, type Posted, replyBody, threadOf } from './comments.ts';
+import {
+  commentsOf,
+  findNote,
+  hasAnswer,
+  isStaleApproval,
+  listRepliers,
+  noteBody,
+  type Posted,
+  replyBody,
+  threadOf,
+} from './comments.ts';
 import { dataIn, graphqlArguments, partialDataIn, refusesOnly } from './graphql.ts';
 import * as queries from './queries.ts';
 
@@ -47,6 +58,8 @@ class GitHubForge implements Forge {
   #repository: Repository;
   /** The attempts that have succeeded, although a job of theirs was reported as failed. */
   readonly #succeeded = new Set<string>();
+  /** Whether each person who has posted a reply has write access. */
+  readonly #repliers = new Map<string, boolean>();
   /** GitHub has refused some of `CHECK_FIELDS` in the current reading. */
   #lacksChecks = false;
 
@@ -81,6 +94,7 @@ class GitHubForge implements Forge {
     const commit = node.commits.nodes.find((one) => one?.commit.oid === head)?.commit;
     const mergeability = mergeabilityOf(node);
     const posted = await this.#posted(node);
+    const repliers = await this.#writersAmong(listRepliers(posted));
     return {
       ...{ branch, head, id, mergeability, url },
       state: isOpen ? 'open' : node.state === 'MERGED' ? 'merged' : 'closed',
@@ -93,9 +107,15 @@ class GitHubForge implements Forge {
       reason: (mergeability === 'dequeued' && node.timelineItems.nodes[0]?.reason) || '',
       checks: await this.#checks(commit, 'head'),
       ...(this.#lacksChecks ? { whyChecksMissing: CHECKS_REFUSED } : {}),
-      comments: commentsOf(posted),
+      comments: commentsOf(posted, repliers),
+      ...present({ note: findNote(posted, repliers) }),
       hasDraftReview: posted.some(({ state, viewerDidAuthor }) => viewerDidAuthor && state === 'PENDING'),
     };
+  }
+
+  async #writersAmong(repliers: readonly string[]): Promise<readonly string[]> {
+    for (const login of repliers) if (!this.#repliers.has(login)) this.#repliers.set(login, await this.canWrite(login));
+    return repliers.filter((login) => this.#repliers.get(login));
   }
 
   async #hasDependents(branch: string): Promise<boolean> {
@@ -215,14 +235,26 @@ class GitHubForge implements Forge {
   async reply(comment: Comment, reply: Reply): Promise<void> {
     if (hasAnswer(comment, reply)) return;
     const { add, update } = queries.REPLY[comment.thread === undefined ? 'conversation' : 'thread'];
-    const variables = { id: comment.reply?.id ?? comment.thread?.id ?? this.#id, body: replyBody(comment, reply) };
+    const { reply: earlier, ...unanswered } = comment;
+    const own = earlier?.isForeign ? undefined : earlier;
+    const variables = {
+      id: own?.id ?? comment.thread?.id ?? this.#id,
+      body: replyBody(own ? comment : unanswered, reply),
+    };
     const findEarlier = async (): Promise<string | undefined> => {
       const latest = (await this.read()).comments.find(({ id }) => id === comment.id);
       return latest === undefined || hasAnswer(latest, reply) ? '' : undefined;
     };
-    const result = await this.#send(comment.reply === undefined ? add : update, variables, { findEarlier });
+    const result = await this.#send(own === undefined ? add : update, variables, { findEarlier });
     // The comment may just have been deleted.
     if (result.exitCode !== 0 && (await findEarlier()) === undefined) throw ghErrorOf(result);
+  }
+
+  async leaveNote(note: RoundNote): Promise<void> {
+    const findEarlier = async () => ((await this.read()).note === note.data ? '' : undefined);
+    const variables = { id: this.#id, body: noteBody(note) };
+    const result = await this.#send(queries.REPLY.conversation.add, variables, { findEarlier });
+    if (result.exitCode !== 0) throw ghErrorOf(result);
   }
 
   async #query<T>(query: string, variables: object, schema: z.ZodType<T>): Promise<T> {

@@ -3,7 +3,7 @@
 import { hasCode } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { budgetedUsage, hasEnded, limitsOfRun, type RunJson } from '#domain/run/run.ts';
-import { limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
+import { limitsLeft } from '#domain/task/usage.ts';
 import type { Mismatch } from '#views/landing-outcome.ts';
 import { findBranchEdit } from '#work/worktree/result/result-edit.ts';
 import { UNATTENDED } from '../host/detach.ts';
@@ -15,7 +15,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunContext } from '../record/context.ts';
-import type { RunEvent, RunListener } from '../record/events.ts';
+import type { RunListener } from '../record/events.ts';
 import { settingsOf } from '../record/settings.ts';
 import { continuedRuns } from '../result/result-work.ts';
 import { runName } from '../submit/worktree-plan.ts';
@@ -55,6 +55,15 @@ export async function planLandingRun(
   return { ...later, name: runName('land', new Date()), settings, tasks: [task], base, into: mismatch.into };
 }
 
+/** A listener for a run that serves another piece of work. It passes on only its start, its warnings and the progress of landing. */
+export function progressOnly(onEvent: RunListener | undefined, title?: string): RunListener {
+  return (event) => {
+    if (event.type === 'warning' || event.type === 'verify-output') onEvent?.(event);
+    if (event.type !== 'started') return;
+    onEvent?.({ type: 'verify-output', text: `started run ${event.runId}${title ? `: ${title}` : ''}\n` });
+  };
+}
+
 /** Hosts the run in this process until it stops. Only warnings and the progress of landing reach `onEvent`. */
 export function hostLandingRun(
   run: PlannedRun,
@@ -62,19 +71,9 @@ export function hostLandingRun(
   caller: {
     readonly signal?: AbortSignal | undefined;
     readonly onEvent?: RunListener | undefined;
-    readonly budget?: UsageLimits;
   },
 ): Promise<RunReport> {
   const { signal: never } = new AbortController();
-  const onEvent = (event: RunEvent): void => {
-    if (event.type === 'warning' || event.type === 'verify-output') caller.onEvent?.(event);
-    if (event.type !== 'started') return;
-    caller.onEvent?.({ type: 'verify-output', text: `started run ${event.runId}: ${run.tasks[0]?.title}\n` });
-  };
-  return executeRun(
-    run,
-    { ...UNATTENDED, budget: caller.budget ?? {} },
-    { signal: caller.signal ?? never, haltSignal: never, onEvent },
-    context,
-  );
+  const onEvent = progressOnly(caller.onEvent, run.tasks[0]?.title);
+  return executeRun(run, UNATTENDED, { signal: caller.signal ?? never, haltSignal: never, onEvent }, context);
 }

@@ -2,14 +2,15 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { lackingVariable } from '#definitions/hooks/environment.ts';
+import type { TaskSpec } from '#domain/commands/command.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
 import { publish } from '#integrations/pull-request/push.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import { mergeNeighbours } from '#work/worktree/result/commit-copies.ts';
 import type { NamedRun } from '../project/run.ts';
-import { settingsOf } from '../record/settings.ts';
 import { readResultWork } from '../result/result-work.ts';
 import { verifyCommit } from '../result/verify-commit.ts';
+import { type PullOrigin, readOrigin } from './pull-origin.ts';
 
 interface BaseMerge {
   readonly place: RunPlace;
@@ -26,10 +27,9 @@ interface BaseMerge {
  * @throws SwarmError as `publish` and `verifyCommit`; BAD_INPUT if a variable of `verify` is missing.
  */
 export async function mergeBaseInto(
-  run: NamedRun,
+  run: PullOrigin,
   { place, pull, remote, signal }: BaseMerge,
 ): Promise<'merged' | 'needless' | 'needs-agent'> {
-  const { context, record } = run;
   const { base, branch, head } = pull;
   const message = `Merge branch '${base.name}' into ${branch}\n`;
   const merge = await mergeNeighbours(place, { base: base.commit ?? head, head, message });
@@ -37,16 +37,21 @@ export async function mergeBaseInto(
   if (merge === undefined || !(merge.isConflict || pull.mergeability === 'conflicting')) return 'needless';
   const { commit } = merge;
   if (commit === undefined) return 'needs-agent';
-  const { environment, project } = context;
-  const { roster, worktrees } = settingsOf(project, record);
-  const work = await readResultWork(context, {
-    run: async () => record,
-    spec: (id) => run.spec(id),
-    tasks: () => run.tasks(),
-  });
-  const own = record.pulls?.find((one) => one.branch === branch)?.commits.map(({ from }) => from);
-  const check = { environment, place, signal, stateDir: project.state, verifyJobs: roster.verifyJobs };
-  for (const task of work.checksOf(own ?? [])) {
+  const { environment, project } = run.context;
+  const { settings, standIns } = await readOrigin(run);
+  const { roster, worktrees } = settings;
+  const checks =
+    run.record === undefined
+      ? standIns.filter(({ worktree }) => worktree?.verify !== undefined).slice(-1)
+      : await listChecks(run, branch);
+  const check = {
+    environment,
+    place: { ...place, root: worktrees?.root ?? place.root },
+    signal,
+    stateDir: project.state,
+    verifyJobs: roster.verifyJobs,
+  };
+  for (const task of checks) {
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the merge: ${lacking}`);
     if ((await verifyCommit(commit, { ...check, task, onOutput: () => undefined })).kind === 'failed')
@@ -61,4 +66,12 @@ export async function mergeBaseInto(
     signal,
   });
   return 'merged';
+}
+
+/** The tasks of `run` whose `verify` the pull request from `branch` must pass. */
+async function listChecks(run: NamedRun, branch: string): Promise<readonly TaskSpec[]> {
+  const { context, record } = run;
+  const store = { run: async () => record, spec: (id: string) => run.spec(id), tasks: () => run.tasks() };
+  const own = record.pulls?.find((one) => one.branch === branch)?.commits.map(({ from }) => from);
+  return (await readResultWork(context, store)).checksOf(own ?? []);
 }

@@ -6,6 +6,7 @@ import type { Millis } from '#base/values/ids.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
 import { NO_USAGE } from '#domain/task/usage.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
+import { isItemBranch } from '#work/git/place.ts';
 import { NO_TRIES } from '../record/follow-journal.ts';
 import { fetchPullBase, fetchPullBranch } from '../result/pull-branch.ts';
 import { mergeBaseInto } from './base-merge.ts';
@@ -19,7 +20,10 @@ import { observationOf } from './status.ts';
 import { afterReading, countersOfRound, stuckText } from './tries.ts';
 
 interface FollowerOptions extends RoundOptions {
-  readonly poller: Poller;
+  /** Without it, each turn reads the pull request. */
+  readonly poller?: Poller;
+  /** Start at most one repair run, and leave the branches of a pull request that has ended. */
+  readonly isSingleRound?: true;
   readonly intervalMs: Millis;
 }
 
@@ -48,6 +52,8 @@ export async function followInTurns(followers: readonly PullRequestFollower[], s
 }
 
 export class PullRequestFollower {
+  /** Whether the latest turn has left no work that a later one would do. */
+  isIdle = false;
   readonly #options: FollowerOptions;
   readonly #rounds: Rounds;
   readonly #permissions = new Map<string, { readonly canWrite: boolean; readonly at: Millis }>();
@@ -64,7 +70,7 @@ export class PullRequestFollower {
 
   /** The delay before the next `turn`. */
   get delayMs(): Millis {
-    return this.#options.poller.delayMs;
+    return this.#options.poller?.delayMs ?? this.#options.intervalMs;
   }
 
   /**
@@ -75,9 +81,21 @@ export class PullRequestFollower {
    */
   async turn(): Promise<boolean> {
     const { host, ledger } = this.#options;
+    this.isIdle = false;
     const ending = host.signal.aborted ? STOPPED : await this.#poll().catch((error: unknown) => this.#onError(error));
     if (ending !== undefined) await ledger.save({ status: ending });
     return ending === undefined;
+  }
+
+  /** Ends a single round for good, as `Rounds.close` says, and brings the status up to date. */
+  async closeRounds(): Promise<void> {
+    const { forge, host, ledger } = this.#options;
+    const { journal, status } = ledger;
+    await this.#rounds.close();
+    if (ledger.journal === journal || host.signal.aborted) return;
+    const pull = await forge.read();
+    const facts = { ...bareFacts(pull, ledger.journal), writers: await this.#writersAmong(pull) };
+    await ledger.save({ status: { ...observationOf(pull, assess(facts)), reason: status.reason } });
   }
 
   async #onError(error: unknown): Promise<Ending | undefined> {
@@ -85,7 +103,7 @@ export class PullRequestFollower {
     if (hasCode(error, 'STALE_VERSION') || !(isOutage(error) || error instanceof SwarmError)) throw error;
     if (host.signal.aborted) return undefined;
     if (!isOutage(error)) return { state: 'needs-review', reason: messageOf(error) };
-    poller.fail();
+    poller?.fail();
     const reason = `waiting: ${messageOf(error)}`;
     await ledger.save({ status: { reason } }).catch(() => run.context.warn(reason));
     return undefined;
@@ -93,7 +111,7 @@ export class PullRequestFollower {
 
   async #poll(): Promise<Ending | undefined> {
     const { forge, host, ledger, poller } = this.#options;
-    if (!(await poller.needsReading())) {
+    if (poller !== undefined && !(await poller.needsReading())) {
       const until = poller.pausedUntil && new Date(poller.pausedUntil).toISOString();
       if (until)
         await ledger.save({ status: { reason: `waiting: the rest of your API quota is spared until ${until}` } });
@@ -103,7 +121,7 @@ export class PullRequestFollower {
       const pull = await forge.read();
       if (pull.state !== 'open') return this.#conclude(pull);
       if (!(await this.#act(pull))) break;
-      poller.reset();
+      poller?.reset();
     }
     return undefined;
   }
@@ -113,7 +131,7 @@ export class PullRequestFollower {
    * pull request must be read again.
    */
   async #act(pull: PullRequestState): Promise<boolean> {
-    const { ledger, poller } = this.#options;
+    const { isSingleRound, ledger, poller } = this.#options;
     if (ledger.journal.rounds.some(({ items }) => items.length > 0)) {
       if (!(await this.#isCurrent(pull))) return false;
       if (await this.#rounds.settle(pull)) return true;
@@ -121,11 +139,14 @@ export class PullRequestFollower {
     const writers = await this.#writersAmong(pull);
     const read = { ...bareFacts(pull, ledger.journal), writers };
     const seen = { ...read, journal: { ...read.journal, tries: afterReading(read, assess(read)) } };
-    const facts = { ...seen, rerunning: await this.#rerunFailed(seen) };
+    const isOver = isSingleRound === true && ledger.journal.rounds.length > 0;
+    const facts = isOver ? seen : { ...seen, rerunning: await this.#rerunFailed(seen) };
     const assessment = assess(facts);
     await this.#record(facts, assessment);
-    poller.isBusy = hasWork(assessment.work) || assessment.checks.some(({ state }) => isRunning(state));
-    if (!isRoundDue(pull, assessment, this.#ages(pull, assessment)) || !(await this.#isCurrent(pull))) return false;
+    if (poller) poller.isBusy = hasWork(assessment.work) || assessment.checks.some(({ state }) => isRunning(state));
+    this.isIdle = isOver || pull.mergeability === 'queued' || !(hasWork(assessment.work) || facts.rerunning.size > 0);
+    if (isOver || !isRoundDue(pull, assessment, this.#ages(pull, assessment)) || !(await this.#isCurrent(pull)))
+      return false;
     await this.#repair({ ...facts, journal: ledger.journal }, assessment);
     return true;
   }
@@ -152,7 +173,7 @@ export class PullRequestFollower {
     if (this.#outdatedReadings === MAX_OUTDATED_READINGS) {
       throw new SwarmError('WRONG_STATE', `${remote} ${found}; it must fetch from the repository that it pushes to`);
     }
-    poller.fail();
+    poller?.fail();
     await ledger.save({ status: { reason: `waiting: ${remote} ${found}` } });
     return false;
   }
@@ -200,7 +221,11 @@ export class PullRequestFollower {
     if (this.#since?.commit !== head) this.#since = { commit: head, head: now };
     this.#since.work = hasWork(work) ? (this.#since.work ?? now) : undefined;
     const ageOf = (at = now): number => (now - at) / this.#options.intervalMs;
-    return { headAge: ageOf(this.#since.head), workAge: ageOf(this.#since.work) };
+    // A single round comes long after the push, so no first check is to be expected.
+    return {
+      headAge: this.#options.isSingleRound ? Number.POSITIVE_INFINITY : ageOf(this.#since.head),
+      workAge: ageOf(this.#since.work),
+    };
   }
 
   async #repair(facts: PullFacts, assessment: Assessment): Promise<void> {
@@ -210,7 +235,7 @@ export class PullRequestFollower {
     if (base === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
     const { remote } = ledger.status;
     await fetchPullBase(place, pull.base, { remote, signal: host.signal });
-    const isItemConflict = run.record.pulls !== undefined && assessment.work.hasConflict;
+    const isItemConflict = isItemBranch(pull.branch) && assessment.work.hasConflict;
     if (isItemConflict && (await mergeBaseInto(run, { place, pull, remote, signal: host.signal })) === 'merged') return;
     this.#rounds.checkBudget();
     const range = { head: pull.head, base };
@@ -227,13 +252,14 @@ export class PullRequestFollower {
   }
 
   async #conclude(pull: PullRequestState): Promise<Ending> {
-    const { host, ledger, place, run } = this.#options;
+    const { host, isSingleRound, ledger, place, run } = this.#options;
     const journal = { ...ledger.journal, rounds: [] };
     const writers = await this.#writersAmong(pull).catch(ifSwarmError);
     const status = observationOf(pull, assess({ ...bareFacts(pull, journal), ...(writers && { writers }) }));
     await ledger.save({ status });
     const ended = { place, pull, remote: ledger.status.remote, signal: host.signal };
     const state = pull.state === 'merged' ? 'merged' : 'closed';
+    if (isSingleRound) return { state, reason: '' };
     try {
       if (await hasLandedOnBase(ended)) {
         await this.#rounds.cancel();

@@ -4,6 +4,8 @@ import { invariant, SwarmError } from '#base/errors/errors.ts';
 import { MAX_NOTE_CHARS } from '#base/limits/tasks.ts';
 import { clip } from '#base/values/text.ts';
 import type { FollowRecord, FollowStatus } from '#domain/run/follow.ts';
+import { budgetedUsage } from '#domain/run/run.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import { followNeedsUser } from '#views/follow.ts';
 import { withStore } from '../act/ended-store.ts';
 import type { NamedRun } from '../project/run.ts';
@@ -18,6 +20,8 @@ export interface LedgerEntry {
 export interface Ledger extends LedgerEntry {
   /** The rounds of all pull requests of the run, which share its budget. */
   readonly allRounds: readonly RepairRound[];
+  /** What else counts against that budget. */
+  readonly runUsage: Usage;
   /**
    * Writes the changes of the status and the journal in one log entry. A swarm that is down is started for that, so
    * nothing is written if nothing has changed.
@@ -25,6 +29,21 @@ export interface Ledger extends LedgerEntry {
    * @throws SwarmError STALE_VERSION if another process has taken over; as `Run.connect`.
    */
   save(change: { readonly status?: Partial<FollowStatus>; readonly journal?: Partial<Journal> }): Promise<void>;
+}
+
+/** A ledger that ends with this process. It shares its budget with the `others`, which may include it. */
+export function openMemoryLedger(entry: LedgerEntry & Pick<Ledger, 'runUsage'>, others: readonly Ledger[]): Ledger {
+  const ledger = {
+    ...entry,
+    get allRounds() {
+      return others.flatMap(({ journal }) => journal.rounds);
+    },
+    async save({ journal, status }: Parameters<Ledger['save']>[0]) {
+      ledger.status = { ...ledger.status, ...status };
+      ledger.journal = { ...ledger.journal, ...journal };
+    },
+  };
+  return ledger;
 }
 
 /** The states of a followed pull request, the most urgent first. */
@@ -57,6 +76,7 @@ export class LedgerBook {
     const entries = (): readonly LedgerEntry[] => this.#entries;
     const entry = (): LedgerEntry => entries()[at] as LedgerEntry;
     return {
+      runUsage: budgetedUsage(this.#run.record),
       get status() {
         return entry().status;
       },

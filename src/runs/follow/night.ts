@@ -5,31 +5,22 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { budgetedUsage } from '#domain/run/run.ts';
-import { isNothing, limitsLeft, NO_USAGE, type UsageLimits } from '#domain/task/usage.ts';
+import { isNothing, limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
 import type { RunReport } from '../host/report.ts';
-import type { RunHost } from '../host/run-options.ts';
 import { limitsAtStart } from '../host/start.ts';
 import { isNewNight } from '../prepare/follow-options.ts';
 import type { NightStart, PlannedRun } from '../prepare/plan.ts';
 import type { RunContext } from '../record/context.ts';
-
-export interface Night extends Pick<RunHost, 'onEvent' | 'signal' | 'trial'> {
-  /** The limits that the user has given besides the settings of the run. */
-  readonly budget: UsageLimits;
-  /** Returns tonight's run. Before planning, that is one with the same settings and a placeholder task. */
-  planRun(): Promise<PlannedRun>;
-}
+import { reserveTimeOf, withinTimeLimit } from '../record/time-limit.ts';
+import type { Night } from './earlier-pulls.ts';
 
 /**
  * Takes the steps that precede the new work of a night, in order. The user must have allowed the night to run.
- *
- * @throws SwarmError STOPPED after `signal`.
  */
 export async function beginNight(night: Night, context: RunContext): Promise<NightStart> {
-  const { updateEarlierPulls } = await import('./update-pulls.ts');
-  await updateEarlierPulls(context, night);
-  if (night.signal.aborted) throw new SwarmError('STOPPED', 'interrupted; no new work was started');
-  return { pulls: [], usage: NO_USAGE };
+  const { careForEarlierPulls } = await import('./earlier-pulls.ts');
+  const signal = withinTimeLimit(night.signal, context.timeLimit, reserveTimeOf);
+  return careForEarlierPulls({ ...night, signal }, context);
 }
 
 /** The report of a run. That of a night also has the state of the open pull requests of earlier ones. */
@@ -50,12 +41,17 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
   if (run.night === undefined && isDetached) {
     const report = await execute(budget);
     if (signal.aborted || report.run.state === 'interrupted' || report.run.state === 'cancelled') return report;
-    const { pulls } = await beginNight({ ...night, budget: limitsLeft(limits, budgetedUsage(report.run)) }, context);
+    const { pulls } = await beginNight({ ...night, used: budgetedUsage(report.run) }, context);
     return { ...report, earlierPulls: pulls };
   }
+  const begin = async (): Promise<NightStart> => {
+    const begun = await beginNight(night, context);
+    if (signal.aborted) throw new SwarmError('STOPPED', 'interrupted; no new work was started');
+    return begun;
+  };
   const { pulls, usage } =
     run.night ??
-    (await beginNight(night, context).catch(async (error: unknown) => {
+    (await begin().catch(async (error: unknown) => {
       await trial?.stop();
       throw error;
     }));

@@ -7,6 +7,8 @@ import type { TranscriptEntry } from '#swarm/data-dir/transcript-file.ts';
 import type { RoundItem } from '../record/follow-journal.ts';
 import { type AgentAnswer, answersIn } from './prompt.ts';
 
+export const UNDELIVERED_TEXT = 'A change is ready, but it could not be added to the pull request.';
+
 /** The reply for one item. `isFinal` means that no decision of the user can change it. */
 export interface RoundOutcome extends Reply {
   readonly isFinal: boolean;
@@ -72,7 +74,7 @@ function wordsIn(entry: TranscriptEntry): readonly string[] {
  * machine, so only the agent's own words are published.
  */
 function whyStopped({ code, result, state }: TaskJson): string {
-  if (state === 'completed') return 'A change is ready, but it could not be added to the pull request.';
+  if (state === 'completed') return UNDELIVERED_TEXT;
   if ((code === 'QUESTION' || code === 'BLOCKED') && result?.summary) return result.summary;
   if (code === 'NEEDS_APPROVAL') return 'A change is ready, but it is held for approval.';
   return 'The agent did not produce a change that passes the checks.';

@@ -22,6 +22,8 @@ export interface Repair {
   readonly comments: readonly { readonly comment: Comment; readonly earlier: readonly Comment[] }[];
   /** The prompt of the task that wrote the code, since only some workers can continue its conversation. */
   readonly earlierPrompt: string | undefined;
+  /** The description of the pull request, if this clone lacks its run, and so its items and prompts. */
+  readonly description?: string | undefined;
   /** Whether further tasks work on other feedback. */
   readonly hasSiblings: boolean;
   /** The done and the open items of the pull request that are not this task's own. */
@@ -59,7 +61,7 @@ export function repairTitle({ checks, comments, hasConflict }: Repair): string {
 }
 
 export function repairPrompt(repair: Repair): string {
-  const { base, checks, comments, earlierPrompt, hasConflict, hasSiblings, items, mergesBase } = repair;
+  const { base, checks, comments, description, earlierPrompt, hasConflict, hasSiblings, items, mergesBase } = repair;
   const merged = mergesBase ? `, merged with the new commits of its base branch ${asPath(base)}` : '';
   return [
     `A pull request needs the work below. Your worktree has its latest commit${merged}. Your changes are added to it as a new commit. Do not push, and do not use gh or GitHub: you have no access, and everything that is known is here.`,
@@ -67,6 +69,7 @@ export function repairPrompt(repair: Repair): string {
     ...(checks.length === 0 ? [] : [CHECKS, ...checkBlocks(checks)]),
     ...(comments.length === 0 ? [] : [COMMENTS, ...comments.flatMap(commentBlocks), ANSWERS]),
     ...(items.length === 0 ? [] : [itemParagraph(items)]),
+    ...(description === undefined ? [] : [descriptionParagraph(description)]),
     ...(hasSiblings
       ? ['Other tasks work on the rest of the feedback at the same time. Do only what is listed here.']
       : []),
@@ -91,6 +94,15 @@ export const ANSWER_NOTICE =
   'The comments below name this item. Their answer to its question overrides the goal. If they have none, leave the item open. Do what else they ask for too, except on other open items, which have their own tasks.';
 const ITEMS =
   'The pull request also has the items below, and closes the issue of each that is done; item-7 stands for #7. If you take one out, add a line to the summary of your result: ITEM: {"id": "item-7", "is": "open", "reason": "…"}. If you leave only a part of it, write "partial" instead of "open". Do not build one that is listed as open: it is continued when a comment names it, so tell a reviewer who seems to answer its question to do that. In a commit message, use no keyword that closes an issue.';
+
+const DESCRIPTION =
+  'For context, this is the description of the pull request. You cannot change which issues it closes, so do not take out the work for one: answer such a request with "decide". In a commit message, use no keyword that closes an issue.';
+
+/** Quotes a description without its HTML comments, which have our records and the hints of a template. */
+function descriptionParagraph(description: string): string {
+  const text = description.replace(/<!--.*?(?:-->|$)/gs, '').trim();
+  return `${DESCRIPTION}\n${asBlock('description', text, { maxChars: MAX_CHARS.prompt })}`;
+}
 
 function itemParagraph(items: readonly ItemJson[]): string {
   const lines = items.map(({ id, state, title }) => `${id} (${state}): ${shortened(title, MAX_CHARS.title)}`);

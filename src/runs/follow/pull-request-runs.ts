@@ -8,16 +8,17 @@ import type { NamedRun } from '../project/run.ts';
 import { mergedTasks } from '../read/run-store.ts';
 import type { Journal } from '../record/follow-journal.ts';
 import { continuedRuns } from '../result/result-work.ts';
+import type { PullOrigin } from './pull-origin.ts';
 
 /** The run, those that it continues, its follow-ups and its repairs, as far as the history has them. Oldest first. */
 export async function runsOfPullRequest(
-  { context, record }: NamedRun,
+  { context, record }: PullOrigin,
   { journal, url }: { readonly journal: Journal; readonly url: string },
 ): Promise<readonly NamedRun[]> {
-  const continued = await continuedRuns(context, record);
+  const continued = record === undefined ? [] : await continuedRuns(context, record);
   // The address changes when the repository is renamed.
-  const urls = [url, record.pulls ? undefined : record.result?.pullRequest];
-  const keys = [record.key, ...journal.rounds.map(({ runKey }) => runKey)];
+  const urls = [url, record?.pulls ? undefined : record?.result?.pullRequest];
+  const keys = [record?.key, ...journal.rounds.map(({ runKey }) => runKey)];
   const belongs = ({ record: { id, key, result } }: NamedRun): boolean =>
     keys.includes(key) || continued.includes(id) || urls.includes(result?.pullRequest ?? '');
   return (await new Project(context).runs()).filter(belongs).toReversed();

@@ -12,7 +12,7 @@ import type { RunPlace } from '#work/git/place.ts';
 import { isMergedInto } from '#work/git/place.ts';
 import { describeAnswer, withOpenItems } from '../act/item-follow-up.ts';
 import { reworkSettings, whyNoPrompts } from '../land/rework.ts';
-import { planLaterRun, validated } from '../prepare/continuation.ts';
+import { planLaterRun, planRunWith, validated } from '../prepare/continuation.ts';
 import { checkNoToken } from '../prepare/follow-options.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import { type FoundItem, findItem } from '../project/items.ts';
@@ -20,17 +20,17 @@ import { Project } from '../project/project.ts';
 import type { NamedRun } from '../project/run.ts';
 import { findBacklogKey } from '../read/later-items.ts';
 import { buildRevision, CONFLICT_KEY, checkKey, type RoundItem } from '../record/follow-journal.ts';
-import { settingsOf } from '../record/settings.ts';
 import { runName } from '../submit/worktree-plan.ts';
 import { type CommitRange, changedByBoth, tasksBehind } from './authors.ts';
 import { chooseRound, findBacklogRun, type ItemAnswer } from './backlog.ts';
 import { earlierComments, isBaseFailing, type PullFacts, type RoundWork } from './policy.ts';
 import { ANSWER_NOTICE, MAX_REPORTS, MAX_TASK_COMMENTS, type Repair, repairPrompt, repairTitle } from './prompt.ts';
+import { type PullOrigin, readOrigin } from './pull-origin.ts';
 import { type MergedTask, mergedTasksOf, runsOfPullRequest } from './pull-request-runs.ts';
 
 export interface RepairRequest {
   /** The run that is followed. */
-  readonly run: NamedRun;
+  readonly run: PullOrigin;
   readonly facts: PullFacts;
   readonly work: RoundWork;
   readonly forge: Pick<Forge, 'reportOf'>;
@@ -59,13 +59,14 @@ export async function planRepairRun(
   const { facts, range, remote, run } = request;
   const { context, record } = run;
   const { journal, pull } = facts;
-  const { defaults = {}, worktrees } = settingsOf(context.project, record);
+  const { settings: ofOrigin, standIns } = await readOrigin(run);
+  const { defaults = {}, worktrees } = ofOrigin;
   const runs = await runsOfPullRequest(run, { journal, url: pull.url });
   const merged = await mergedTasksOf(runs);
-  const specs = [...merged.values()].map(({ spec }) => spec);
+  const specs = [...[...merged.values()].map(({ spec }) => spec), ...standIns];
   if (worktrees === undefined) throw new SwarmError('WRONG_STATE', 'the run has no worktrees');
   const backlog = findBacklogRun(runs);
-  const own = record.pulls?.find(({ branch }) => branch === pull.branch)?.items;
+  const own = record?.pulls?.find(({ branch }) => branch === pull.branch)?.items;
   const items =
     backlog?.record.goal?.items?.filter(
       ({ id, state }) => ['done', 'open'].includes(state) && (own?.includes(id) ?? true),
@@ -77,7 +78,7 @@ export async function planRepairRun(
   const shares =
     backlog && answers.length > 0
       ? await shareAnswers(answers, backlog)
-      : await divide(request, { ...worktrees, run: record.id }, merged);
+      : await divide(request, { ...worktrees, run: record?.id ?? '' }, merged);
   const name = runName(`repair-${pull.url.split('/').at(-1)}.yaml`, new Date());
   const mergesBase = await needsBase({ ...request, work }, worktrees);
   const plans = shares.map(async (share, at): Promise<TaskSpec> => {
@@ -86,6 +87,7 @@ export async function planRepairRun(
     const repair = repairOf(share, shown, {
       hasSiblings: shares.length > 1,
       items: others,
+      description: run.record === undefined ? run.description : undefined,
       mergesBase: isBuild && mergesBase,
     });
     const start = { run: name, base: repair.mergesBase ? range.base : range.head };
@@ -106,10 +108,10 @@ export async function planRepairRun(
   const tasks = await Promise.all(plans);
   checkNoToken(tasks);
   for (const task of tasks) {
-    const refusal = await whyNoPrompts(context, record, task);
+    const refusal = record && (await whyNoPrompts(context, record, task));
     if (refusal !== undefined) throw new SwarmError('WRONG_STATE', `no agent can repair the pull request: ${refusal}`);
   }
-  const later = await planLaterRun(context, record, tasks);
+  const later = await (record ? planLaterRun(context, record, tasks) : planRunWith(context, ofOrigin, tasks));
   const { withBase: _ofFirstRun, ...place } = worktrees;
   const delivery = {
     pullRequest: { remote, base: pull.base.name, branch: pull.branch },
@@ -157,7 +159,7 @@ async function divide(
   place: RunPlace,
   merged: ReadonlyMap<string, MergedTask>,
 ): Promise<readonly Share[]> {
-  const ofRun = [...merged].filter(([id]) => id.startsWith(run.fullId('')));
+  const ofRun = [...merged].filter(([id]) => run.record !== undefined && id.startsWith(run.fullId('')));
   const authorOf = async (locations: readonly Location[]): Promise<MergedTask | undefined> =>
     (await tasksBehind(place, range, locations)).flatMap((id) => merged.get(id) ?? [])[0] ??
     (ofRun.length === 1 ? ofRun[0]?.[1] : undefined);
@@ -182,7 +184,7 @@ async function divide(
 function repairOf(
   share: Share,
   facts: PullFacts,
-  situation: Pick<Repair, 'hasSiblings' | 'items' | 'mergesBase'>,
+  situation: Pick<Repair, 'description' | 'hasSiblings' | 'items' | 'mergesBase'>,
 ): Repair {
   return {
     ...{ ...share, ...situation, base: facts.pull.base.name, earlierPrompt: share.author?.spec.prompt },

@@ -6,7 +6,7 @@ import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { hasState } from '#domain/item/item-state.ts';
 import { hasEnded, limitsOfRun } from '#domain/run/run.ts';
-import { exhaustion, limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
+import { exhaustion, isNothing, limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
 import { isAncestor, type RunPlace } from '#work/git/place.ts';
 import { cancelRun } from '../act/cancel.ts';
@@ -30,12 +30,13 @@ import {
   usageWith,
 } from '../record/follow-journal.ts';
 import type { Ledger } from './ledger.ts';
-import { outcomeOf } from './outcome.ts';
+import { outcomeOf, UNDELIVERED_TEXT } from './outcome.ts';
+import type { PullOrigin } from './pull-origin.ts';
 import { withRound } from './tries.ts';
 
 export interface RoundOptions {
   /** The run that is followed. */
-  readonly run: NamedRun;
+  readonly run: PullOrigin;
   readonly place: RunPlace;
   readonly forge: Forge;
   readonly ledger: Ledger;
@@ -90,9 +91,9 @@ export class Rounds {
 
   /** What the other runs have left of the budget. */
   #limitsOf(key: string): UsageLimits {
-    const { ledger, run } = this.#options;
+    const { ledger } = this.#options;
     const others = ledger.allRounds.filter(({ runKey }) => runKey !== key);
-    return limitsLeft(ledger.journal.budget, usageWith(run.record, others));
+    return limitsLeft(ledger.journal.budget, usageWith(ledger.runUsage, others));
   }
 
   #recordId(id: string): Promise<void> {
@@ -101,8 +102,8 @@ export class Rounds {
   }
 
   checkBudget(): void {
-    const { ledger, run } = this.#options;
-    const reached = exhaustion(usageWith(run.record, ledger.allRounds), ledger.journal.budget);
+    const { ledger } = this.#options;
+    const reached = exhaustion(usageWith(ledger.runUsage, ledger.allRounds), ledger.journal.budget);
     if (reached !== undefined) throw new SwarmError('BUDGET_EXHAUSTED', `the budget is exhausted: ${reached}`);
   }
 
@@ -129,6 +130,35 @@ export class Rounds {
       const repair = await this.#runOf(round);
       if (repair !== undefined && !hasEnded(repair.record.state)) await cancelRun(repair, 'raft-manager');
     }
+  }
+
+  /**
+   * Ends the open rounds, which no follower will continue. One that was interrupted is cancelled, and is no try. But a round
+   * whose push was refused, or that has used up a whole budget by itself, would fail again, so its items are left to the user.
+   */
+  async close(): Promise<void> {
+    const { host, ledger } = this.#options;
+    for (const round of this.#open) {
+      const { budget, result, state } = (await this.#runOf(round))?.record ?? {};
+      if (state === undefined || state === 'interrupted') await this.#drop(round);
+      if (host.signal.aborted) continue;
+      const hadWholeBudget = ledger.allRounds.length === 1 && isNothing(ledger.runUsage);
+      if (hadWholeBudget && budget?.exhausted != null)
+        await this.#giveUp(round, 'The budget of a night did not suffice for this.');
+      else if (result?.error != null) await this.#giveUp(round, UNDELIVERED_TEXT);
+    }
+  }
+
+  /** Leaves the items of a round that have no answer to the user, with `text` as the reply. */
+  async #giveUp(round: RepairRound, text: string): Promise<void> {
+    const { forge, ledger } = this.#options;
+    const [pull, answers] = [await forge.read(), { ...ledger.journal.answers }];
+    for (const { key, revision } of round.items.filter((item) => answers[item.key]?.revision !== item.revision)) {
+      const comment = pull.comments.find(({ id }) => id === key);
+      answers[key] = { revision, outcome: 'needs-decision' };
+      if (comment) await this.#reply(round, comment, { pull, reply: { ...answers[key], text } });
+    }
+    await this.#update(round, { items: [] }, { answers });
   }
 
   #runOf({ runKey }: RepairRound): Promise<NamedRun | undefined> {

@@ -128,9 +128,21 @@ export async function planLaterRun(
   specs: readonly TaskSpec[],
   budget: UsageLimits = limitsOfRun(run),
 ): Promise<Pick<PlannedRun, 'attachments' | 'changed' | 'key' | 'settings'>> {
+  const settings = settingsOf(context.project, run);
+  const messagesFrom = [...new Set([...(settings.messagesFrom ?? []), ...(await continuedRuns(context, run)), run.id])];
+  return planRunWith(context, { ...settings, messagesFrom }, specs, budget);
+}
+
+/** A new run with the workers and messages of `settings`, but without their branches. @throws as `planLaterRun` */
+export async function planRunWith(
+  context: RunContext,
+  settings: RunSettings,
+  specs: readonly TaskSpec[],
+  budget: UsageLimits = {},
+): ReturnType<typeof planLaterRun> {
   const { environment, project } = context;
-  const settings = settingsOf(project, run);
   const {
+    messagesFrom = [],
     follow: _follow,
     itemsOf: _itemsOf,
     planning: _planning,
@@ -148,7 +160,6 @@ export async function planLaterRun(
     clusterId: newClusterId(),
     createdAt: new Date().toISOString(),
   };
-  const messagesFrom = [...new Set([...(rest.messagesFrom ?? []), ...(await continuedRuns(context, run)), run.id])];
   const [attachments] = resultComments(await readResultMessages(context, messagesFrom), EARLIER_MESSAGES);
   // Pushing that was only the default of `run` stops if the repository has a pre-commit hook by now.
   const given = rest.pushUnfinished === false ? false : rest.isPushRequested;

@@ -4,7 +4,7 @@ import * as z from 'zod/mini';
 import { SwarmError } from '#base/errors/errors.ts';
 import { parseJson } from '#base/protocol/stored-format.ts';
 import { FOLLOW_STATES } from '#domain/run/follow.ts';
-import { budgetedUsage, type RunJson } from '#domain/run/run.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
 
@@ -53,6 +53,13 @@ const tries = z.object({
 
 export const NO_TRIES: Tries = { counts: {}, head: '' };
 
+/** What is known of the items of a pull request after its rounds. */
+export const journalParts = {
+  /** The latest outcome of each item, by its key. */
+  answers: z.record(z.string(), answer),
+  tries: z._default(tries, NO_TRIES),
+};
+
 const pullJournal = z.object({
   /** The id of the pull request, which outlasts a renaming or transfer of the repository. */
   pullRequestId: z.string(),
@@ -75,9 +82,7 @@ const pullJournal = z.object({
   hasLanded: z.exactOptional(z.boolean()),
   /** The repair rounds, oldest first. */
   rounds: z.readonly(z.array(round)),
-  /** The latest outcome of each item, by its key. */
-  answers: z.record(z.string(), answer),
-  tries: z._default(tries, NO_TRIES),
+  ...journalParts,
 });
 
 const schema = z.extend(pullJournal, {
@@ -118,9 +123,9 @@ export function buildRevision(build: { readonly head: string; readonly isBaseFai
   return build.isBaseFailing ? `${build.head} on a failing base` : build.head;
 }
 
-/** The usage of the run and these rounds together. One budget covers them. */
-export function usageWith(run: RunJson, rounds: readonly RepairRound[]): Usage {
-  return rounds.map(({ used }) => used.usage).reduce(addUsage, budgetedUsage(run));
+/** The usage of a run and these rounds together. One budget covers them. */
+export function usageWith(ofRun: Usage, rounds: readonly RepairRound[]): Usage {
+  return rounds.map(({ used }) => used.usage).reduce(addUsage, ofRun);
 }
 
 /** The rounds of all pull requests of a run. */

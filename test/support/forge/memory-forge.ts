@@ -189,6 +189,10 @@ export class MemoryForge implements Forge {
     return { text: `${name} has failed`, locations: [] };
   }
 
+  async leaveNote(): Promise<void> {
+    throw new Error('only a night leaves notes');
+  }
+
   async reply({ id, reply: earlier }: Comment, reply: Reply): Promise<void> {
     const { outcome, revision } = reply;
     const last = earlier?.answers.at(-1);
