@@ -52,7 +52,7 @@ export interface IssueText {
   /** The ids of its parent, if the goal has that, and of the other issues that its text names. */
   readonly parents?: readonly string[];
   readonly references?: readonly string[];
-  /** The labels by which it was selected. */
+  /** The labels by which it was selected. An issue that the user has named has none. */
   readonly labels?: readonly string[];
   /** The paths of its pictures. */
   readonly pictures?: readonly string[];

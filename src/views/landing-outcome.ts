@@ -124,6 +124,8 @@ export type Refusal = Readonly<
   | { kind: 'pull-branch-lost'; branch: string; remote: string; how: 'deleted' | 'rewritten' }
   | { kind: 'pull-branch-moved'; mismatch: Mismatch }
   | { kind: 'undoes-merged'; task: string }
+  /** `reasons` has a clause for each item of the run `run` whose issue is closed, or someone else's, by its id. */
+  | { kind: 'held-back'; run: string; reasons: ReadonlyMap<string, string> }
   | { kind: 'base-discarded'; commits: string }
   | { kind: 'base-removed'; base: string }
   | { kind: 'landed-without-base'; branch: string | undefined }

@@ -317,6 +317,15 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
       const { mismatch } = refusal;
       return [`${mismatch.into} has moved: ${mismatchText(mismatch)}`, `merge them into ${result}, then run: ${retry}`];
     }
+    case 'held-back':
+      return [
+        Array.from(refusal.reasons, ([id, reason]) => `${id} ${reason}`).join('; '),
+        ...Array.from(
+          refusal.reasons.keys(),
+          (id) => `to propose the rest without ${id}: raft-manager task revert ${refusal.run}/${id}`,
+        ),
+        `to propose all of it, once that has changed on GitHub: ${retry}`,
+      ];
     case 'revert-missing':
       return explainMissingRevert(refusal, facts);
     default:

@@ -2,8 +2,11 @@
 
 import type { ItemJson } from './item.ts';
 
-/** `duplicate`: the issue was closed as one. `rejected`: its pull request was closed unmerged. */
-export const ISSUE_CAUSES = ['duplicate', 'rejected'] as const;
+/**
+ * `duplicate`: the issue was closed as one. `rejected`: its pull request was closed unmerged. `held-back`: it has another reason
+ * to be skipped by now, such as an assignee.
+ */
+export const ISSUE_CAUSES = ['duplicate', 'rejected', 'held-back'] as const;
 export type IssueCause = (typeof ISSUE_CAUSES)[number];
 
 /** How the issue of an item has changed since it was planned. */
@@ -12,7 +15,7 @@ export interface IssueChange {
   readonly item: string;
   /** One line that names the issue. */
   readonly text: string;
-  /** Present if it was closed as not planned, or as a duplicate whose work no other item needs, or if its pull request was closed. */
+  /** Present if it was closed as not planned, or as a duplicate whose work no other item needs, if its pull request was closed, or if its work is held back and must leave the result. */
   readonly isNotPlanned?: true;
   /** The reasons for dismissing its item, in the order of `ISSUE_CAUSES`. From log level 15. */
   readonly causes?: readonly IssueCause[];
@@ -36,7 +39,14 @@ export const NOT_PLANNED_REASON = 'Its issue was closed as not planned. Reopen i
 const OTHER_REASONS: Readonly<Record<IssueCause, string>> = {
   duplicate: 'Its issue was closed as a duplicate. Reopen it before another try.',
   rejected: 'Its pull request was closed unmerged.',
+  'held-back':
+    'Its issue was closed, or left to someone else, while the run worked. To have it done all the same, name it with --issue.',
 };
+
+/** Whether the work on the item `id` was held back for the sake of its issue. */
+export function isHeldBack(reading: IssueReading | undefined, id: string): boolean {
+  return reading?.changes.some(({ causes, item }) => item === id && causes?.includes('held-back')) === true;
+}
 
 /** Corrects the reason of the items that were taken out like those that are not planned. Their task does not tell them apart. */
 export function withDismissalReasons(items: readonly ItemJson[], { changes }: IssueReading): readonly ItemJson[] {

@@ -6,7 +6,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import { present } from '#base/values/present.ts';
 import { listWords } from '#base/values/text.ts';
 import type { ProposedTask } from '../goal/goal.ts';
-import { ISSUE_CAUSES, type IssueCause, type IssueChange } from '../item/issue-reading.ts';
+import type { IssueCause, IssueChange } from '../item/issue-reading.ts';
 import { type FailureCause, LIMIT_KINDS } from '../task/cause.ts';
 import { grantableCommands } from '../task/denial.ts';
 import { REVIEW_COVERAGES, type Review } from '../task/evidence.ts';
@@ -21,10 +21,10 @@ const UNDIVIDED = 'The task lands as one commit instead of one for each item: ';
 const INSTRUCTIONS =
   /^The work (?:changes these instructions for agents: (.*)|no longer changes instructions for agents\.)$/s;
 
-const CAUSE_CLAUSES: Readonly<Record<IssueCause, string>> = {
-  duplicate: 'was closed as duplicate',
-  rejected: 'was in a pull request that was closed unmerged',
-};
+const CAUSE_CLAUSES: readonly (readonly [IssueCause, string])[] = [
+  ['duplicate', 'was closed as duplicate'],
+  ['rejected', 'was in a pull request that was closed unmerged'],
+];
 
 const COVERAGE_MARKS = { partial: '(partial review) ', unknown: '(may be a partial review) ' } as const;
 
@@ -105,7 +105,7 @@ export function namesMerge(reason: string): boolean {
 
 /** The stored causes of a change to an issue, or else those that its text names. */
 export function causesOfChange({ causes, text }: IssueChange): readonly IssueCause[] {
-  return causes ?? ISSUE_CAUSES.filter((cause) => text.includes(CAUSE_CLAUSES[cause]));
+  return causes ?? CAUSE_CLAUSES.flatMap(([cause, clause]) => (text.includes(clause) ? cause : []));
 }
 
 /** The ids of the items that the reason of an item names as needed and taken out. */

@@ -5,6 +5,7 @@ import { namesText } from '#views/evidence-text.ts';
 import { SUBTASKS_NOTE } from './checklist-items.ts';
 import type { Access } from './github-access.ts';
 import { type Issue, nodesOf, type Relation } from './github-issues.ts';
+import { listSkipReasons } from './github-skips.ts';
 import { type TrustRules, whyUntrusted } from './github-trust.ts';
 import { emptySource, type Item, type ParsedSource, type SkippedItem } from './source.ts';
 import { type Trust, visibleText, withoutInvisibleCharacters } from './visible-text.ts';
@@ -13,6 +14,8 @@ interface SelectionContext extends TrustRules {
   readonly path: string;
   /** The value of `--repo`. */
   readonly repo: string | undefined;
+  /** The labels by which the issues were selected. */
+  readonly labels: readonly string[];
   /** The issues that the user listed by number. */
   readonly named: ReadonlySet<number>;
   readonly wanted: ReadonlySet<number>;
@@ -21,9 +24,7 @@ interface SelectionContext extends TrustRules {
 }
 
 export function classifyIssues(issues: readonly Issue[], context: SelectionContext): ParsedSource {
-  const { named, path, permissions, proposed, repo, wanted } = context;
-  const whyProposed = (issue: Issue) =>
-    proposed?.has(issue.number) ? proposed.get(issue.number) : linkedPullRequest(issue);
+  const { named, path, permissions, repo, wanted } = context;
   const open = issues.filter(({ state }) => state === 'OPEN');
   const selected = open.filter(({ number }) => wanted.has(number));
   const keyOf = ({ number, repository }: Relation): string =>
@@ -38,11 +39,8 @@ export function classifyIssues(issues: readonly Issue[], context: SelectionConte
   const blockers = new Map(issues.map((one) => [String(one.number), nodesOf(one.blockedBy).map(keyOf)]));
   const reasons = new Map(
     selected.flatMap((issue) => {
-      const causes = [whyProposed(issue) ?? [], whyUntrusted(issue, context) ?? []].flat();
-      const why = named.has(issue.number) ? undefined : causes.join('; it ') || unreadRelations(issue);
-      return why === undefined
-        ? []
-        : [[issue.number, { why, ...(whyProposed(issue) && { isProposed: true as const }) }] as const];
+      const skip = named.has(issue.number) ? undefined : findSkip(issue, context);
+      return skip === undefined ? [] : [[issue.number, skip] as const];
     }),
   );
   const remedy = `raft-manager task import github ${[...reasons.keys()].join(' ')}${repo === undefined ? '' : ` --repo ${repo}`}`;
@@ -75,6 +73,18 @@ export function classifyIssues(issues: readonly Issue[], context: SelectionConte
   };
 }
 
+/** Why an issue that the user has not named is left out. What `proposed` says about it overrides its linked pull requests. */
+function findSkip(issue: Issue, context: SelectionContext): Pick<SkippedItem, 'isProposed' | 'why'> | undefined {
+  const { labels, proposed } = context;
+  const reasons = listSkipReasons(issue, labels);
+  const linked = reasons.find(({ kind }) => kind === 'linked');
+  const whyProposed = proposed?.has(issue.number) ? proposed.get(issue.number) : linked?.text;
+  const others = reasons.flatMap((reason) => (reason === linked ? [] : reason.text));
+  const causes = [whyProposed ?? [], others, whyUntrusted(issue, context) ?? []].flat();
+  const why = causes.join('; it ') || unreadRelations(issue);
+  return why === undefined ? undefined : { why, ...(whyProposed && { isProposed: true }) };
+}
+
 /** What the task of an imported issue lacks. */
 function omissionsOf(issue: Issue, { named, permissions }: SelectionContext): readonly string[] {
   const unread = unreadRelations(issue);
@@ -105,11 +115,6 @@ function unreadRelations({ blockedBy, subIssues }: Issue): string | undefined {
     )
     .map(([kind]) => kind);
   return kinds.length === 0 ? undefined : `has ${kinds.join(' and ')} that could not be read`;
-}
-
-function linkedPullRequest({ closedByPullRequestsReferences: pullRequests }: Issue): string | undefined {
-  const open = pullRequests?.nodes.find((one) => one?.state === 'OPEN');
-  return open == null ? undefined : `has an open pull request, #${open.number}`;
 }
 
 function textsOf(issue: Issue, path: string, access: Access): Pick<Item, 'priority' | 'prompt' | 'title'> {

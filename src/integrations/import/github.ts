@@ -103,10 +103,11 @@ export async function readSelectedIssues(
 /** Turns issues into items, without those that are `proposed`, untrusted or linked to an open pull request. */
 export function toGithubSource(read: SelectedIssues, proposed: ProposedIssues): GithubSource {
   const { issues, permissions, repository, selection, wanted, warnings } = read;
-  const { numbers, repo, trustedLabels = [], whyNoVouching } = selection;
+  const { label: labels = [], numbers, repo, trustedLabels = [], whyNoVouching } = selection;
   const context = {
     path: repository.path,
     repo,
+    labels,
     named: new Set(numbers),
     wanted,
     proposed,

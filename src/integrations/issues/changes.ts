@@ -2,23 +2,31 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_LINE_CHARS } from '#base/limits/tasks.ts';
-import { ShutdownDeadline } from '#base/time/service-retry.ts';
+import { type RetryOptions, ShutdownDeadline } from '#base/time/service-retry.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { type IssueName, parseIssueSource } from '#base/values/issue-source.ts';
 import { present } from '#base/values/present.ts';
 import { listText, shortened } from '#base/values/text.ts';
-import type { IssueCause, IssueChange, IssueReading } from '#domain/item/issue-reading.ts';
-import type { ItemJson } from '#domain/item/item.ts';
+import { isRemovalRefused } from '#domain/item/delivery.ts';
+import { type IssueCause, type IssueChange, type IssueReading, isHeldBack } from '#domain/item/issue-reading.ts';
+import { type ItemJson, isItemAnswer } from '#domain/item/item.ts';
 import { isUnmet, itemState } from '#domain/item/item-state.ts';
+import type { TaskJson } from '#domain/task/task.ts';
+import { bareId } from '#domain/task/task-id.ts';
 import { type IssueSection, isSection, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
+import { refName } from '#work/git/place.ts';
 import { Permissions } from '../import/github-access.ts';
 import { fetchIssues, type Issue } from '../import/github-issues.ts';
 import { visibleIssue } from '../import/github-items.ts';
 import { defaultBranchOf, repositoryAt } from '../import/github-repository.ts';
-import { labelsAmong, listShownComments } from '../import/github-trust.ts';
+import { listSkipReasons } from '../import/github-skips.ts';
+import { listShownComments } from '../import/github-trust.ts';
 import { readRejectedIssues } from '../import/proposal.ts';
 import { type Tool, toolNamed } from '../import/tool.ts';
 import { visibleText } from '../import/visible-text.ts';
+import type { PullRequestPlan } from '../pull-request/port.ts';
+import { type DividedProposals, listHoldReasons } from './held-back.ts';
+import { readOpenProposals } from './open-proposals.ts';
 import { type BacklogWork, type Dismissal, findNeededDuplicates } from './unwanted-work.ts';
 
 const MAX_NAMED_AUTHORS = 3;
@@ -30,11 +38,23 @@ const TRUSTS = ['writer', 'stranger'] as const;
 const PATIENCE_MS: Millis = 60_000;
 
 /** The items of a run, and the whole text of its goal. Without that text, only the states of the issues are compared. */
-export interface QuotedBacklog extends BacklogWork {
+export interface QuotedBacklog extends Pick<BacklogWork, 'items'> {
   readonly goal: string | undefined;
+  readonly tasks?: readonly TaskJson[];
   /** The URL of the pull request of an earlier part, and the reading before this one. */
   readonly pullRequest?: string | undefined;
   readonly earlier?: IssueReading | undefined;
+}
+
+/** Where a backlog is delivered. */
+interface DeliveryPlace {
+  readonly cwd: string;
+  readonly pullRequest?: PullRequestPlan | undefined;
+  /** With it, work that is held back stays in the result, since the other items do not carry it along. */
+  readonly prPerItem?: true | undefined;
+  /** The ids of the runs whose work the result has. */
+  readonly runs?: readonly string[];
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -42,37 +62,64 @@ export interface QuotedBacklog extends BacklogWork {
  * `error` of the reading.
  */
 export async function readIssueChanges(
-  { earlier, goal = '', pullRequest, ...work }: QuotedBacklog,
-  { cwd, signal }: { readonly cwd: string; readonly signal?: AbortSignal | undefined },
+  backlog: QuotedBacklog,
+  place: DeliveryPlace,
 ): Promise<IssueReading | undefined> {
-  const named = work.items.flatMap((item) => {
-    const issue = parseIssueSource(item.source);
-    return issue === undefined ? [] : { ...issue, item };
-  });
-  const [first] = named;
+  const { earlier, items, pullRequest } = backlog;
+  const [first] = listNamedIssues(items);
   if (first === undefined) return undefined;
-  const deadline = new ShutdownDeadline();
-  deadline.setIn(PATIENCE_MS);
-  const gh = toolNamed('gh', cwd, { deadline, ...present({ signal }) });
-  const sections = splitGoal(goal).filter(isSection);
-  const compared: ComparedIssue[] = [];
+  const retry = briefRetry(place);
+  const gh = toolNamed('gh', place.cwd, retry);
+  let compared: readonly ComparedIssue[] = [];
   try {
-    for (const path of new Set(named.map((one) => one.path)))
-      compared.push(
-        ...(await compareIssues(
-          gh,
-          named.filter((one) => one.path === path),
-          sections,
-        )),
-      );
+    compared = (await compareBacklog(backlog, place, retry)).map((one) => (place.prPerItem ? one : withHold(one)));
     const defaultBranch = shortened(await defaultBranchOf(gh, first.path), MAX_LINE_CHARS);
     const rejected = (pullRequest && (await readRejectedIssues(gh, pullRequest))) || [];
     const judged = compared.map((issue) => withRejection(issue, { earlier, rejected }));
-    return { changes: listChanges(judged, work), defaultBranch };
+    return { changes: listChanges(judged, backlog), defaultBranch };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
-    return { changes: listChanges(compared, work), error: shortened(error.message, MAX_LINE_CHARS) };
+    return { changes: listChanges(compared, backlog), error: shortened(error.message, MAX_LINE_CHARS) };
   }
+}
+
+/** Why items must not be delivered now, by their ids, as clauses that follow their names. @throws SwarmError if GitHub fails. */
+export async function readHeldBack(backlog: QuotedBacklog, place: DeliveryPlace): Promise<ReadonlyMap<string, string>> {
+  const compared = await compareBacklog(backlog, place, briefRetry(place));
+  const needed = findNeeded(compared, backlog);
+  const held = compared.filter(({ holds, item }) => holds.length > 0 && !needed.has(item.id));
+  return new Map(held.map(({ holds, item }) => [item.id, holds.join('; it ')]));
+}
+
+function briefRetry({ signal }: DeliveryPlace): RetryOptions {
+  const deadline = new ShutdownDeadline();
+  deadline.setIn(PATIENCE_MS);
+  return { deadline, ...present({ signal }) };
+}
+
+function listNamedIssues(items: readonly ItemJson[]): readonly NamedIssue[] {
+  return items.flatMap((item) => {
+    const issue = parseIssueSource(item.source);
+    return issue === undefined ? [] : { ...issue, item };
+  });
+}
+
+async function compareBacklog(
+  { goal = '', items, tasks = [] }: QuotedBacklog,
+  { cwd, pullRequest, runs = [] }: DeliveryPlace,
+  retry: RetryOptions,
+): Promise<readonly ComparedIssue[]> {
+  const named = listNamedIssues(items);
+  if (named.length === 0) return [];
+  const open = await readOpenProposals({ pullRequest, repository: cwd }, retry);
+  const { others = [], own = [] } = Object.groupBy(open, ({ branch }) =>
+    branch === pullRequest?.branch || runs.some((id) => branch.includes(`${refName(id)}/`)) ? 'own' : 'others',
+  );
+  const known = { others, own, sections: splitGoal(goal).filter(isSection), tasks };
+  const compared: ComparedIssue[] = [];
+  for (const group of Map.groupBy(named, ({ path }) => path).values())
+    compared.push(...(await compareIssues(toolNamed('gh', cwd, retry), group, known)));
+  return compared;
 }
 
 type NamedIssue = IssueName & { readonly item: ItemJson };
@@ -82,19 +129,27 @@ interface ComparedIssue extends NamedIssue {
   /** How the issue has changed. */
   readonly clauses: readonly string[];
   readonly causes: readonly IssueCause[];
+  /** Why its work must not be delivered, as clauses. */
+  readonly holds: readonly string[];
+}
+
+interface KnownBacklog extends DividedProposals {
+  readonly sections: readonly IssueSection[];
+  readonly tasks: readonly TaskJson[];
 }
 
 /** Compares issues that are all in one repository. */
 async function compareIssues(
   gh: Tool,
   named: readonly NamedIssue[],
-  sections: readonly IssueSection[],
+  { sections, tasks, ...proposals }: KnownBacklog,
 ): Promise<readonly ComparedIssue[]> {
   const [{ path = '', repository: name = '' } = {}] = named;
   const host = path.slice(0, -name.length);
   const repository = repositoryAt(`https://${host === '' ? 'github.com/' : ''}${path}`);
   const numbers = [...new Set(named.map(({ number }) => Number(number)))];
-  const issues = await fetchIssues(gh, repository, { numbers, fields: ['stateReason', 'labels', 'comments'] });
+  const fields = ['stateReason', 'labels', 'comments', 'assignees', 'closedByPullRequestsReferences'] as const;
+  const issues = await fetchIssues(gh, repository, { numbers, fields });
   // Duplicates are rare, and older servers refuse the field.
   const repeated = issues.flatMap(({ number, stateReason }) => (stateReason === 'DUPLICATE' ? number : []));
   const duplicates = await fetchIssues(gh, repository, { numbers: repeated, fields: ['stateReason', 'duplicateOf'] });
@@ -107,8 +162,24 @@ async function compareIssues(
       issue && section && itemState(one.item).delivery !== 'landed' ? describeEdits(issue, section, permissions) : [];
     const dismissal = findDismissal(duplicates.find(({ number }) => number === issue?.number) ?? issue, host);
     const causes = dismissal?.as === 'duplicate' ? (['duplicate'] as const) : [];
-    return { ...one, dismissal, causes, clauses: [...describeState(issue), ...edits] };
+    const labels = section ? labelsIn(section) : [];
+    const facts = { ...proposals, labels, isRequested: isRequested(one.item, tasks) };
+    const holds = issue ? listHoldReasons(one.item, issue, facts) : [];
+    const clauses = [...new Set([...describeState(issue, labels), ...holds, ...edits])];
+    return { ...one, dismissal, causes, clauses, holds };
   });
+}
+
+/** Whether the user has asked for an item with a follow-up, or has kept it from being taken out. */
+function isRequested(item: ItemJson, tasks: readonly TaskJson[]): boolean {
+  const isAnswered = tasks.some((task) => isItemAnswer(task) && item.tasks.includes(bareId(task.id)));
+  return isAnswered || isRemovalRefused(item.id, tasks);
+}
+
+/** Dismisses an issue whose work is held back, so that the rest of the result can be delivered without it. */
+function withHold(issue: ComparedIssue): ComparedIssue {
+  if (issue.holds.length === 0 || issue.dismissal !== undefined) return issue;
+  return { ...issue, dismissal: { as: 'not-planned' }, causes: ['held-back'] };
 }
 
 /** Dismisses an issue whose number is `rejected`. Once its work is taken out, only the clause stays, so that it can get another try. */
@@ -134,10 +205,20 @@ function findDismissal(issue: Issue | undefined, host: string): Dismissal | unde
   return { as: 'duplicate', original: of && `${host}${of.repository.nameWithOwner}#${of.number}` };
 }
 
-function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): readonly IssueChange[] {
+/** The duplicates whose work stays; see `findNeededDuplicates`. */
+function findNeeded(
+  compared: readonly ComparedIssue[],
+  { items, tasks = [] }: QuotedBacklog,
+): ReadonlyMap<string, string> {
   const dismissals = new Map(compared.flatMap(({ dismissal, item }) => (dismissal ? [[item.id, dismissal]] : [])));
-  const needed = findNeededDuplicates(dismissals, work);
-  return compared.flatMap(({ causes, clauses, dismissal, item, number, path }) => {
+  const dependencies = new Map(tasks.map(({ dependsOn, id }) => [bareId(id), dependsOn.map(bareId)]));
+  return findNeededDuplicates(dismissals, { dependencies, items });
+}
+
+function listChanges(compared: readonly ComparedIssue[], backlog: QuotedBacklog): readonly IssueChange[] {
+  const { earlier } = backlog;
+  const needed = findNeeded(compared, backlog);
+  const describe = ({ causes, clauses, dismissal, item, number, path }: ComparedIssue): IssueChange | readonly [] => {
     const { commits, id } = item;
     const { delivery } = itemState(item);
     const line = (rest = ''): IssueChange => ({
@@ -150,20 +231,22 @@ function listChanges(compared: readonly ComparedIssue[], work: BacklogWork): rea
     if (commits !== undefined && needed.has(id) && delivery !== 'skipped')
       return line(`; its work stays, because ${needed.get(id)} needs it`);
     return clauses.length === 0 ? [] : { ...line(), ...(dismissal && { isNotPlanned: true }) };
-  });
+  };
+  // An item that was held back and taken out keeps the reason for that, whatever has become of its issue since.
+  const findKept = (item: ItemJson): IssueChange | undefined =>
+    isUnmet(item) && isHeldBack(earlier, item.id) ? earlier?.changes.find((one) => one.item === item.id) : undefined;
+  return compared.flatMap((issue) => findKept(issue.item) ?? describe(issue));
 }
 
-function describeState(issue: Issue | undefined): readonly string[] {
+/** What must have changed since an issue was planned. One that the user has named may always have been someone else's. */
+function describeState(issue: Issue | undefined, labels: readonly string[]): readonly string[] {
   if (issue === undefined) return ['was deleted or transferred'];
-  const { state, stateReason } = issue;
-  return state === 'OPEN'
-    ? []
-    : [`was closed${stateReason ? ` as ${stateReason.toLowerCase().replace('_', ' ')}` : ''}`];
+  const reasons = listSkipReasons(issue, labels);
+  return reasons.flatMap(({ kind, text }) => (kind === 'closed' || kind === 'unlabelled' ? text : []));
 }
 
 /** How an issue differs from its section, as clauses. They have none of its text, which no one has reviewed. */
 function describeEdits(issue: Issue, section: IssueSection, permissions: Permissions): readonly string[] {
-  const lost = labelsIn(section).filter((name) => labelsAmong(issue, [name]).length === 0);
   const added = listShownComments(issue).filter(
     (comment) =>
       permissions.canWrite(comment) &&
@@ -172,7 +255,6 @@ function describeEdits(issue: Issue, section: IssueSection, permissions: Permiss
   const authors = [...new Set(added.map(({ author }) => author?.login ?? ''))];
   const isQuoted = TRUSTS.some((trust) => quotesText(section, visibleIssue(issue, trust)));
   return [
-    ...lost.map((name) => `has lost the label "${name}"`),
     ...(isQuoted ? [] : ['has changed: its title or body was edited']),
     ...(authors.length === 0 ? [] : [`has a new comment by ${listText(authors, MAX_NAMED_AUTHORS)}`]),
   ];

@@ -11,7 +11,7 @@ import { wholeGoal } from '#domain/goal/specification.ts';
 import { NOT_PLANNED_SOURCE } from '#domain/item/issue-reading.ts';
 import { pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import type { TaskJson } from '#domain/task/task.ts';
-import { bareId, unusedId } from '#domain/task/task-id.ts';
+import { unusedId } from '#domain/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
 import type { RunStore } from '../read/run-store.ts';
@@ -49,8 +49,11 @@ export async function recordIssueChanges(
   if (!planned.goal?.criteria.some(({ item }) => item?.source !== undefined)) return;
   const run = await store.run();
   const { goal, plannedGoal, reason = '' } = run;
-  const dependencies = new Map((await store.tasks()).map(({ dependsOn, id }) => [bareId(id), dependsOn.map(bareId)]));
-  const known = { dependencies, earlier: goal?.issues, pullRequest: run.pulls ? undefined : pullRequestOf(run) };
+  const known = {
+    tasks: await store.tasks(),
+    earlier: goal?.issues,
+    pullRequest: run.pulls ? undefined : pullRequestOf(run),
+  };
   const read =
     goal?.items && plannedGoal && (await readIssues({ ...known, goal: wholeGoal(plannedGoal), items: goal.items }));
   if (read === undefined) return;

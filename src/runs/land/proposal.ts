@@ -2,6 +2,7 @@
 
 import { undoesMergedWork } from '#domain/item/delivery.ts';
 import { pullRequestOf } from '#domain/run/run.ts';
+import type { Work } from '#integrations/pull-request/description.ts';
 import type { Addition, PullRequestPlan } from '#integrations/pull-request/port.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { isRemoteNameOf, resultBranch, toRemoteBranch } from '#work/git/place.ts';
@@ -13,6 +14,8 @@ import { settingsOf } from '../record/settings.ts';
 import { fetchBase, type NamedCommit } from '../result/landing-base.ts';
 import { continuedRuns, describedWork, describeItemPull, readResultWork } from '../result/result-work.ts';
 import { mayBeProposed, recordTarget, withoutReceivedItems } from './delivered-work.ts';
+import { findHeldBack } from './held-back.ts';
+import type { HeldResult } from './held-result.ts';
 import { proposeItems } from './item-proposal.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { damageRefusal } from './landing-rule.ts';
@@ -81,10 +84,10 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     if (blocker !== undefined) return blocker;
     // A branch that was pushed without getting a pull request has delivered nothing.
     const beyond = url === undefined ? [base] : [base, proposed.open];
-    const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond });
-    if (missing !== undefined) return missing;
-    const baseCommits = await baseLackedBy(options, base);
     const remaining = await withoutReceivedItems(options, await describedWork(context, store), proposed);
+    const refusal = await whyNotOpened(options, held, { beyond, work: remaining });
+    if (refusal !== undefined) return refusal;
+    const baseCommits = await baseLackedBy(options, base);
     const described = { ...remaining, commitCount: await countCommits(options, base) };
     return { kind: 'ready', baseCommits, baseTip: base?.commit, described, merged } as const;
   });
@@ -113,6 +116,18 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     notices: [...notices, ...included],
     value: await publish(options, (opener, confirm) => opener.open({ ...work, confirm })),
   };
+}
+
+/** Why the prepared head must not be proposed: it has work that a later run reverts, or that is held back. */
+async function whyNotOpened(
+  options: StepOptions,
+  held: HeldResult,
+  { beyond, work }: { readonly beyond: readonly (NamedCommit | undefined)[]; readonly work: Work },
+): Promise<Blocker | undefined> {
+  const missing = await held.findMissingRevert({ commit: (await held.read()).head, beyond });
+  if (missing !== undefined) return missing;
+  const heldBack = await findHeldBack(options, work);
+  return heldBack.reasons.size === 0 ? undefined : { kind: 'held-back', ...heldBack };
 }
 
 async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<Delivery>> {

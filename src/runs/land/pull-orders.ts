@@ -13,11 +13,12 @@ import { itemBranch, resultBranch, toRemoteBranch } from '#work/git/place.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
 import { fetchBase } from '../result/landing-base.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
+import { findHeldBack } from './held-back.ts';
 import type { HeldResult } from './held-result.ts';
 import { openTrials } from './item-trials.ts';
 import type { StepOptions } from './landing-steps.ts';
 import { isPlaced, nameGroups, type PlacedGroup, settleGroups } from './needed-groups.ts';
-import { groupWork, type ResultFacts } from './work-groups.ts';
+import { groupWork, type ResultFacts, whyHeldBack } from './work-groups.ts';
 
 export interface ProposedBacklog extends Pick<ResultFacts, 'isFinal'> {
   readonly plan: PullRequestPlan;
@@ -59,7 +60,8 @@ export async function planPullOrders(
     plan,
   });
   const chain = await readLog(worktrees, ['--first-parent', '--reverse', head, `^${origin.base}`]);
-  const facts = { ...work, chain: chain.map(({ id }) => id), isFinal, plan, pulls, runId: run.id };
+  const { reasons: heldBack } = await findHeldBack(options, work);
+  const facts = { ...work, chain: chain.map(({ id }) => id), heldBack, isFinal, plan, pulls, runId: run.id };
   const { groups, withdrawn } = groupWork(facts);
   const known = [...pulls.keys()].filter((pull) => pull.url !== undefined || !withdrawn.includes(pull));
   if (recorded.length > 0) await store.recordPulls(known);
@@ -71,9 +73,10 @@ export async function planPullOrders(
   const tried = trials ? await settleGroups(groups, trials, (group) => send(toOrder(group, facts, taken))) : [];
   const orders = new Map<string, PullOrder>();
   const add = (order: PullOrder) => orders.set(order.pull.branch, order);
+  const barred = known.filter((pull) => pull.url === undefined && whyHeldBack(pull.items, facts));
   for (const pull of known) {
     if (withdrawn.includes(pull)) add({ change: 'closed', pull: { ...pull, isWithdrawn: true } });
-    else if (pull.url === undefined) add({ change: 'opened', pull });
+    else if (pull.url === undefined && !barred.includes(pull)) add({ change: 'opened', pull });
   }
   const placed = tried.filter(isPlaced);
   // Closing comes first, so that an interruption cannot leave an item in two pull requests.
@@ -87,6 +90,7 @@ export async function planPullOrders(
   const failures = tried.flatMap(({ trial, ...group }) =>
     trial && 'failure' in trial ? `${nameGroups([group])}: ${trial.failure}` : [],
   );
+  failures.push(...barred.map(({ items }) => `${items.join(', ')}: it ${whyHeldBack(items, facts)}`));
   return { kind: 'ordered', orders: [...orders.values()], failures };
 }
 

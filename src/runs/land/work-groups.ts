@@ -44,6 +44,8 @@ export interface ResultFacts {
   readonly pulls: ReadonlyMap<ItemPull, PastPullFacts['state']>;
   /** Whether the run has ended, so that nothing more will be judged. */
   readonly isFinal: boolean;
+  /** Why items must get no pull request for the sake of their issues, by their ids. */
+  readonly heldBack: ReadonlyMap<string, string>;
 }
 
 /** The groups of the commits that are not merged, and the open pull requests whose work has all been undone. */
@@ -79,11 +81,17 @@ export function groupWork(facts: ResultFacts): {
         facts.goal.items
           ?.flatMap(({ id, needs = [] }) => (names.includes(id) ? needs : []))
           .map(({ commit }) => commit) ?? [],
-      obstacle: refusal ? `was rejected in ${refusal.url}` : isWithheld ? 'is not done' : undefined,
+      obstacle: refusal ? `was rejected in ${refusal.url}` : isWithheld ? 'is not done' : whyHeldBack(names, facts),
       isDue: isNew && !isWithheld && (standings.includes('wanted') || undoesMerged),
     };
   });
   return { groups: groups.filter(({ commits }) => commits.length > 0), withdrawn };
+}
+
+/** Why work for the items `names` is held back, as a clause. Undefined if it is not. */
+export function whyHeldBack(names: readonly string[], { heldBack }: ResultFacts): string | undefined {
+  const id = names.find((name) => heldBack.has(name));
+  return id && `is held back, because ${id} ${heldBack.get(id)}`;
 }
 
 export function hasCommit({ commits }: ItemPull, id: string): boolean {

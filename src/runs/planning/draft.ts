@@ -71,7 +71,7 @@ import { type ChangedPlan, emptyPlan, plannedTasks, withKeys, withTasks } from '
 import { askPlanner, type CheckedAnswer, totalOf } from './planner.ts';
 import { checkBudgetLeft, plannerBudget } from './planner-budget.ts';
 import { plannerConfinement } from './planner-sandbox.ts';
-import { findPlanningBase } from './planning-base.ts';
+import { findExtendedPull, findPlanningBase } from './planning-base.ts';
 import { projectChoice, readPlan, summaryToRevise } from './read-plan.ts';
 import { requireChecks } from './required-checks.ts';
 import { checkedText, composeObjective, type Objective, withReplies, withRevision } from './specification.ts';
@@ -120,7 +120,8 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     const file = await loadProjectFile(context);
     const projectKeys = keysForExecutor(file?.keys ?? {}, request.executor);
     checkCommandsKept(request, projectKeys);
-    const fetched = await findPlanningBase(request, projectKeys, { cwd, warn });
+    const extended = await findExtendedPull(request, projectKeys, { cwd, warn });
+    const fetched = extended?.tip.commit ?? (await findPlanningBase(request, projectKeys, { cwd, warn }));
     const prPerItem =
       wantsPullRequest(request, projectKeys) === true && (request.prPerItem ?? projectKeys.prPerItem ?? false);
     const selection = { ...pickFields(['trustLabel'], projectKeys), ...request, prPerItem };
@@ -131,7 +132,7 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
     };
     const spent = await request.beforePlanning?.(() => draftSettings({ ...planning, ...selection }), signal);
     checkBudgetLeft({ ...planning, spent });
-    backlog = await readBacklog(selection, { ...context, projectKeys, warn });
+    backlog = await readBacklog(selection, { ...context, extended, projectKeys, warn });
     if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
     return await plan({ ...planning, ...present({ sandbox: backlog?.sandbox, spent }), backlog });
   } catch (error) {

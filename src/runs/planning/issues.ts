@@ -9,7 +9,6 @@ import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import { readSelectedIssues } from '#integrations/import/github.ts';
-import { nodesOf } from '#integrations/import/github-issues.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { overridingRepository } from '#integrations/pull-request/remotes.ts';
 import { claimIssues, type IssueClaim, type IssuePlanning, lockSelection } from '#swarm/data-dir/plannings.ts';
@@ -17,6 +16,7 @@ import { findRepository } from '#work/worktree/checkout/check.ts';
 import { readIssueRecords } from '../read/issue-records.ts';
 import { readCloneHistory } from '../read/issue-tries.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
+import type { ExtendedPull } from '../result/extended-pull.ts';
 import { describeChanges } from './earlier-change.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
 import { listCandidates, type ReadyIssue } from './issue-candidates.ts';
@@ -35,7 +35,7 @@ export interface Backlog {
   readonly text: string;
   /** The criterion that a plan must have for each. */
   readonly items: readonly PlannedCriterion[];
-  /** Sentences on the issues that were skipped or left for later, and on those that others are assigned to. */
+  /** Sentences on the issues that were skipped or left for later. */
   readonly remarks: readonly string[];
   /** Whether `text` quotes someone without write access, because a label vouches for it. */
   readonly hasStrangers: boolean;
@@ -45,7 +45,11 @@ export interface Backlog {
   readonly claim: IssueClaim;
 }
 
-type Context = Pick<RunContext, 'cwd' | 'environment'> & ReadContext & { readonly projectKeys: ProjectKeys };
+interface Context extends Pick<RunContext, 'cwd' | 'environment'>, ReadContext {
+  readonly projectKeys: ProjectKeys;
+  /** The pull request that the plan adds to. It then takes only the named issues of that. */
+  readonly extended?: ExtendedPull | undefined;
+}
 
 /**
  * Reads the issues that a request selects, by the rules of `task import`, and claims those that are ready. Takes the named ones
@@ -70,8 +74,9 @@ async function selectBacklog(
   context: Context,
 ): Promise<Omit<Backlog, 'claim'> & Pick<IssuePlanning, 'marks'>> {
   const { goal = '', issue: named = [], label = [], runOptions, signal, trustLabel } = request;
-  const { cwd, warn } = context;
-  const { cause: whyLimited, limit } = await findLimit(request, cwd);
+  const { cwd, extended, warn } = context;
+  // An addition opens no pull request, so the open ones do not limit it.
+  const { cause: whyLimited, limit } = await findLimit(extended ? { ...request, prPerItem: false } : request, cwd);
   const gh = toolNamed('gh', cwd, { ...present({ signal }), onRetry: warn });
   // `gh` takes a comma for the end of a label.
   const labels = label.flatMap((names) => names.split(','));
@@ -85,7 +90,7 @@ async function selectBacklog(
   });
   const repository = await findRepository(cwd);
   const records = await readIssueRecords(read, { goal, history: await readCloneHistory(context), repository });
-  const { candidates, leftOut, source } = listCandidates(read, records);
+  const { candidates, leftOut, source } = listCandidates(read, records, extended);
   const { remarks: skipped, warnings } = describeSkips(leftOut, { records, source, trustLabel });
   for (const text of [...source.warnings, ...warnings]) warn(text);
   if (candidates.length === 0) {
@@ -102,7 +107,9 @@ async function selectBacklog(
   const changes = await describeChanges(tries, { ...context, agentFiles: runOptions?.agentFile ?? [], repository });
   const sources = { ...context, ...source, changes, gh, labels, records, trustedLabels, whyNoVouching };
   const issues = selectIssues(
-    first.map(({ id, issue, needs }) => quoteIssue(issue, { id, needs }, sources)),
+    first.map(({ id, issue, needs }) =>
+      quoteIssue(issue, { id, needs }, named.includes(issue.number) ? { ...sources, labels: [] } : sources),
+    ),
     limit,
   );
   const { text, vouched } = await writeSections(issues, sources);
@@ -111,11 +118,7 @@ async function selectBacklog(
     records,
   );
   const strictness = whyStrict(vouched, planning);
-  const remarks = [
-    describeRest(candidates, { issues, limit, whyLimited }) ?? [],
-    describeAssignees(issues) ?? [],
-    strictness ?? [],
-  ].flat();
+  const remarks = [describeRest(candidates, { issues, limit, whyLimited }) ?? [], strictness ?? []].flat();
   for (const line of [...returns, ...remarks]) warn(line);
   const planned = issues.flatMap(({ issue }) => records.get(issue.number) ?? []);
   return {
@@ -155,15 +158,6 @@ async function findLimit(
   throw new SwarmError('BAD_INPUT', `no issue is planned: ${fact}; merge or close some, or raise --limit`, {
     isEmpty: true,
   });
-}
-
-/** Says who besides the user the issues are assigned to. Undefined if there is no one. */
-function describeAssignees(issues: readonly ReadyIssue[]): string | undefined {
-  const clauses = issues.flatMap(({ issue: { assignees, number } }) => {
-    const others = nodesOf(assignees).flatMap(({ isViewer, login }) => (isViewer ? [] : login));
-    return others.length === 0 ? [] : `#${number} is assigned to ${others.join(', ')}`;
-  });
-  return clauses.length === 0 ? undefined : `Others may be working on these issues: ${clauses.join('; ')}`;
 }
 
 /** Says how many `candidates` are not among the `issues`, and why. Undefined if there are none. */

@@ -18,11 +18,12 @@ import { type HeldQueue, type LogReader, liveLog, type RunLog } from './run-log.
 export type RunStore = ReturnType<typeof storeOf>;
 
 export function storeOf(log: RunLog, runId: string) {
-  const { spec, tasks } = readerOf(log, runId);
+  const { spec, specification, tasks } = readerOf(log, runId);
   return {
     run: async (): Promise<RunJson> => findRun(await log.runs(runId), runId),
     tasks: async () => markReverted(await tasks()),
     spec,
+    specification,
     queue: (): Promise<QueueRecord | undefined> => log.queue(runId),
     startQueue: (head: string): Promise<void> => log.startQueue(runId, head),
     hold: <T>(use: (queue: HeldQueue) => Promise<T>): Promise<T> => log.hold(runId, use),
@@ -41,6 +42,11 @@ export function readerOf(log: LogReader, runId: string) {
     async spec(id: TaskId): Promise<TaskSpec | null> {
       const spec = await log.spec(qualifiedId(runId, id));
       return spec && renameTask(spec, bareId);
+    },
+    /** The specification of the run's goal. The record of an ended run lacks it, but its tasks have it. */
+    async specification(): Promise<string | undefined> {
+      const task = (await log.tasks(runId)).find(({ isPrompt }) => isPrompt);
+      return task && (await log.task(task.id))?.specification;
     },
   };
 }

@@ -13,7 +13,7 @@ import { fetchBase, type NamedCommit } from './landing-base.ts';
  * @throws SwarmError as `listRemote`.
  */
 export async function fetchPullBranch(
-  place: RunPlace,
+  place: Pick<RunPlace, 'repository'>,
   { branch, remote }: { readonly branch: string; readonly remote: string },
   signal?: AbortSignal,
 ): Promise<NamedCommit | undefined> {

@@ -16,9 +16,11 @@ import {
 } from '#definitions/task-file/fields.ts';
 import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { hasItems } from '#domain/goal/goal.ts';
+import { wholeGoal } from '#domain/goal/specification.ts';
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullTarget } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
+import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasGitHook } from '#work/git/git-hooks.ts';
 import { checkRemote } from '#work/git/remote-refs.ts';
@@ -26,8 +28,9 @@ import { checkRepository, findRepository } from '#work/worktree/checkout/check.t
 import { loadAllowedKeys } from '../config/project-file.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunSettings } from '../record/settings.ts';
+import { fetchPullOfGoal } from '../result/extended-pull.ts';
 import { chooseStart, fetchTarget } from '../result/fetched-base.ts';
-import { reviewBase } from '../result/landing-base.ts';
+import { type NamedCommit, reviewBase } from '../result/landing-base.ts';
 import { checkTasksIn } from './task-checks.ts';
 import { directoryOf } from './task-directories.ts';
 
@@ -102,10 +105,8 @@ export async function planWorktrees(
   const { into = delivery?.into, withBase } = options;
   const pr = wantsPullRequest(options, delivery);
   if (into !== undefined) await checkBranchName(place, into);
-  const pullRequest = pr ? await planPullRequest({ ...place, forge: file.forge, into }) : undefined;
-  const prPerItem = choosePerItem(file, { options, pullRequest });
-  const pullTarget = pullRequest && (await fetchTarget(place, pullRequest, { warn }));
-  const fetched = pullTarget && (await announceStart(place, pullTarget, { options, warn }));
+  const plan = pr ? await planPullRequest({ ...place, forge: file.forge, into }) : undefined;
+  const { fetched, prPerItem, pullRequest, pullTarget } = await planPullStart(place, plan, { file, options, warn });
   // The extra worktree is for merging.
   const { base, notes, repository, root } = await checkRepository(cwd, {
     count: agents + 1,
@@ -156,6 +157,36 @@ export async function planWorktrees(
     },
     ...present({ fetched, into, merging: Object.keys(effective).length === 0 ? undefined : { given, effective } }),
   };
+}
+
+/** How a run gets its pull request, and the fetched commit from which it starts. Empty for a run without one. */
+interface PullStart extends Pick<RunWorktrees, 'pullRequest'> {
+  readonly prPerItem?: true | undefined;
+  readonly pullTarget?: NamedCommit;
+  readonly fetched?: string | undefined;
+}
+
+/** A run for issues that have an open pull request of ours adds to that. Any other starts from the target of `pullRequest`. */
+async function planPullStart(
+  place: { readonly repository: string },
+  pullRequest: PullRequestPlan | undefined,
+  { file, options, warn }: Pick<WorktreeRequest, 'options' | 'warn'> & { readonly file: TaskFile },
+): Promise<PullStart> {
+  const prPerItem = choosePerItem(file, { options, pullRequest });
+  if (pullRequest === undefined) return {};
+  const extended = await fetchPullOfGoal(
+    { ...place, pullRequest },
+    wholeGoal({ text: file.defaults.goal, ...file.runGoal }),
+  );
+  if (extended === undefined) {
+    const pullTarget = await fetchTarget(place, pullRequest, { warn });
+    return { fetched: await announceStart(place, pullTarget, { options, warn }), prPerItem, pullRequest, pullTarget };
+  }
+  const { branch, note, tip, url } = extended;
+  if (options.withBase)
+    throw new SwarmError('BAD_INPUT', `the work starts from ${url}, and adds to it; omit --with-base`);
+  if (options.plannedBase !== tip.commit) warn(note);
+  return { fetched: tip.commit, pullRequest: { ...pullRequest, branch }, pullTarget: tip };
 }
 
 /** Returns the commit of `target` from which the run starts, if any. Says where it starts, unless its planner has said so. */

@@ -27,7 +27,7 @@ const USAGE_ERROR = 129;
 
 /** The commits of the remote's refs that match a full name or a pattern with `*`, by full name. */
 export async function listRemote(
-  place: RunPlace,
+  place: Pick<RunPlace, 'repository'>,
   pattern: string,
   options: RemoteOptions,
 ): Promise<ReadonlyMap<string, string>> {

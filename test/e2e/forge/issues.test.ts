@@ -66,7 +66,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   const fans = Array.from({ length: 60 }, (_, at): [string, string] => [`fan${at}`, 'UNTRUSTED']);
   const { change, it, plan, project } = await tracker([
     {
-      ...{ number: 1, by: 'visitor', parent: 7, assignees: ['me', 'ann'] },
+      ...{ number: 1, by: 'visitor', parent: 7, assignees: ['me'] },
       body: `See #8 and #9.<!-- UNTRUSTED --><x UNTRUSTED>\n![](https://git.example.test/user-attachments/assets/${PICTURE})`,
       bodyHTML: `<a href="${signed}"><img src="${signed}" alt=""></a>`,
       comments: [
@@ -88,6 +88,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
       ],
     },
     { number: 5, by: 'visitor', body: 'UNTRUSTED', labels: { ready: ['triage[bot]', 10] } },
+    { number: 6, body: 'UNTRUSTED', assignees: ['me', 'ann'] },
     { number: 7, body: 'Use semicolons.', labels: {} },
     { number: 8, body: 'Use ISO dates, as in #10.', state: 'CLOSED' },
     { number: 9, by: 'visitor', body: 'UNTRUSTED', labels: {} },
@@ -100,9 +101,9 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   expect(planned.stderr.split('\n').filter((line) => /#\d/.test(line))).toEqual([
     expect.stringContaining('#4 was edited by visitor after it was labelled'),
     expect.stringContaining('#5 was opened by visitor, who has no write access to the repository, and no person'),
+    expect.stringMatching(/skipped: #6 is assigned to ann$/),
     expect.stringContaining('agents do not get #9 as context'),
     expect.stringContaining('#1: comments were left out'),
-    expect.stringMatching(/#1 is assigned to ann$/),
   ]);
   expect(proxy.requests).toEqual([`${signed} undefined`]);
   expect(it.github.count(/permission/)).toBe(3);
@@ -123,11 +124,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
   const { exitCode, stderr, stdout } = await project.run(['run', 'plan.yaml', '--agents', '1']);
   expect(exitCode, stdout + stderr).toBe(1);
   expect(stderr).toContain('only --sandbox strict is a security boundary');
-  expect(it.repository.git('ls-tree', '-r', '--name-only', 'main').split('\n')).toEqual([
-    'base.txt',
-    'item-1',
-    'item-2',
-  ]);
+  expect(it.repository.git('ls-tree', '-r', '--name-only', 'main').split('\n')).toEqual(['base.txt', 'item-1']);
   expect(project.read('prompt-do-item-1')).toMatch(/semicolons.*readable: 1$/s);
   expect(project.read('prompt-do-item-2')).not.toMatch(/semicolons|readable: 1$/);
   expect(project.read('prompt-check')).toMatch(/readable: 1$/);
@@ -136,7 +133,7 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
     '#2 has lost the label "ready"; it has changed: its title or body was edited; it has a new comment by me',
     '#3 was closed as not planned',
   ]);
-  expect(stdout).toMatch(/#3 is no longer wanted.*Issues on GitHub.*closed as not planned\n\nDetails/s);
+  expect(stdout).toMatch(/#2 and #3 are no longer wanted.*Issues on GitHub.*closed as not planned\n\nDetails/s);
 });
 
 test("without a sandbox, a stranger's text reaches no agent, and the other issues are planned as usual", async () => {

@@ -171,7 +171,9 @@ export class RealWorkplace implements Workplace {
   async readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined> {
     const { context, signal } = this.#options;
     const { readIssueChanges } = await import('#integrations/issues/changes.ts');
-    return readIssueChanges(backlog, { cwd: this.#run.settings.worktrees?.repository ?? context.cwd, signal });
+    const { continues = [], prPerItem, pullRequest, repository = context.cwd } = this.#run.settings.worktrees ?? {};
+    const runs = [...continues, this.#runId];
+    return readIssueChanges(backlog, { cwd: repository, prPerItem, pullRequest, runs, signal });
   }
 
   async askWriter(request: WriterRequest): Promise<WriterAnswer> {

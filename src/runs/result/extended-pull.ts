@@ -1,0 +1,63 @@
+/** The open pull request of ours to which the work on a named issue is added, instead of opening a second one. */
+
+import { SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
+import type { OpenProposal } from '#integrations/issues/open-proposals.ts';
+import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
+import { isItem, isSection, labelsIn, splitGoal } from '#prompts/issue-text.ts';
+import { chooseStart } from './fetched-base.ts';
+import type { NamedCommit } from './landing-base.ts';
+import { fetchPullBranch } from './pull-branch.ts';
+
+export interface ExtendedPull extends OpenProposal {
+  /** The tip of its branch, from which the planner and the run start. */
+  readonly tip: NamedCommit;
+  /** The line that tells the user so. */
+  readonly note: string;
+}
+
+interface Place {
+  readonly repository: string;
+  readonly pullRequest: PullRequestPlan;
+}
+
+/**
+ * Fetches the pull request of the first of the issues with these `numbers` that has one.
+ *
+ * @throws SwarmError if GitHub or git fails; BAD_INPUT if the branch is gone, or has hooks that the user has not seen.
+ */
+export async function fetchExtendedPull(
+  place: Place,
+  numbers: readonly number[],
+  signal?: AbortSignal,
+): Promise<ExtendedPull | undefined> {
+  if (numbers.length === 0) return undefined;
+  const { readOpenProposals } = await import('#integrations/issues/open-proposals.ts');
+  const open = await readOpenProposals(place, present({ signal }));
+  const [pull] = numbers.flatMap((number) => open.find(({ issues }) => issues.includes(number)) ?? []);
+  if (pull === undefined) return undefined;
+  const { remote } = place.pullRequest;
+  const tip = await fetchPullBranch(place, { branch: pull.branch, remote }, signal);
+  if (tip === undefined)
+    throw new SwarmError('BAD_INPUT', `${remote} lacks the branch of ${pull.url}; close that pull request first`);
+  const { base = tip.commit } = await chooseStart(place, { ...tip, pullFrom: [remote, pull.branch] });
+  if (base !== tip.commit) {
+    const cause = 'changes settings or hooks, which would apply before you have seen them';
+    throw new SwarmError('BAD_INPUT', `${pull.url} ${cause}; read it, then run: git switch --detach ${tip.commit}`);
+  }
+  const note = `starting from ${tip.name} at ${tip.commit.slice(0, 12)}, to add to the open pull request ${pull.url}`;
+  return { ...pull, tip, note };
+}
+
+/**
+ * The pull request that a run with this `goal` adds to: the one that has all its issues, if the user has named them.
+ *
+ * @throws SwarmError as `fetchExtendedPull`
+ */
+export async function fetchPullOfGoal(place: Place, goal = ''): Promise<ExtendedPull | undefined> {
+  const sections = splitGoal(goal).filter(isSection).filter(isItem);
+  if (sections.some((section) => labelsIn(section).length > 0)) return undefined;
+  const numbers = sections.map(({ id }) => Number(id.slice('item-'.length)));
+  const pull = await fetchExtendedPull(place, numbers);
+  return numbers.every((number) => pull?.issues.includes(number)) ? pull : undefined;
+}
