@@ -51,7 +51,11 @@ export function issueResolvers(model: GitHubModel, viewer: string) {
       const source = { __typename: 'PullRequest', number: pull, headRefName, url };
       return { __typename: 'CrossReferencedEvent', isCrossRepository: false, source };
     });
-    const timeline = { CROSS_REFERENCED_EVENT: mentions, LABELED_EVENT: events, REOPENED_EVENT: reopenings };
+    const timeline: Record<string, readonly object[] | undefined> = {
+      CROSS_REFERENCED_EVENT: mentions,
+      LABELED_EVENT: events,
+      REOPENED_EVENT: reopenings,
+    };
     return {
       ...{ __typename: 'Issue', id: `I_${number}`, title: `Wish ${number}`, body: '', bodyHTML: '', state: 'OPEN' },
       ...{ ...one, ...authored(by), repository: { nameWithOwner: `acme/${model.name}` } },
