@@ -66,12 +66,12 @@ export async function copyCommits(
     const copies: Rewrite[] = [];
     for (const step of isolated) {
       const [from = ''] = step.commits;
-      const { author, message } = commitOf(authors.get(from) ?? from);
+      const { author, message, trailers } = commitOf(authors.get(from) ?? from);
       const text = { author, message: withRewrittenIds(message, [...copied, ...copies]) };
       const draft = { ...text, tree: await applyStep(tools, alone.tree, step), parents: [alone.id] };
       alone = await merger.write(draft);
       if (!commits.has(from)) continue;
-      const picked = await pick(merger, { ...draft, ...alone }, tip);
+      const picked = await pick(merger, { ...draft, ...alone, trailers }, tip);
       if ('conflicts' in picked) return picked;
       tip = picked;
       copies.push({ from, to: tip.id });
