@@ -54,6 +54,8 @@ export interface IssueText {
   readonly references?: readonly string[];
   /** The labels by which it was selected. An issue that the user has named has none. */
   readonly labels?: readonly string[];
+  /** The numbers of the pull requests with earlier changes for it that were closed unmerged. */
+  readonly rejectedPulls?: readonly number[];
   /** The paths of its pictures. */
   readonly pictures?: readonly string[];
   readonly title: string;
@@ -75,7 +77,8 @@ export interface IssueSection extends Pick<IssueText, 'id' | 'title'> {
 const HEADING = /^## ((?:item|context)-\d+): \S+#\d+$/;
 const LINKS = /^(?:It needs|Its parent is|It refers to) ((?:item|context)-\d+(?:, (?:item|context)-\d+)*)\.$/;
 const LABELS = /^Selected by the labels: (\[.*\])$/m;
-/** Matches the lines that `formatIssue` writes below a heading, except those of `LINKS` and `LABELS`. */
+const REJECTED = /^Its rejected pull requests: (\d+(?:, \d+)*)\.$/m;
+/** Matches the other lines that `formatIssue` writes below a heading. */
 const BODY_LINE =
   /^(?:$|>|Its pictures: |A comment by \S+(?:| on our pull request|, its reporter, .*):$|An earlier (?:run has|change (?:was|has|is)) [a-z, ]+:$)/;
 const OMISSION = /\n> \[\d+ bytes omitted\]\n> ?/;
@@ -127,6 +130,7 @@ function headOf({
   parents = [],
   pictures = [],
   references = [],
+  rejectedPulls = [],
   source,
 }: IssueText): readonly string[] {
   const links = Object.entries({ 'It needs': needs, 'Its parent is': parents, 'It refers to': references });
@@ -134,6 +138,7 @@ function headOf({
     `## ${id}: ${source}`,
     ...links.flatMap(([start, ids]) => (ids.length === 0 ? [] : `${start} ${ids.join(', ')}.`)),
     ...(labels.length === 0 ? [] : [`Selected by the labels: ${asData(labels)}`]),
+    ...(rejectedPulls.length === 0 ? [] : [`Its rejected pull requests: ${rejectedPulls.join(', ')}.`]),
     ...(pictures.length === 0 ? [] : [`Its pictures: ${pictures.join(' ')}`]),
   ];
 }
@@ -178,7 +183,7 @@ export function splitGoal(goal: string): readonly (IssueSection | string)[] {
     if (id !== undefined) groups.push({ id, lines: [line] });
     else if (
       last !== undefined &&
-      (last.id === undefined || [BODY_LINE, LINKS, LABELS].some((kind) => kind.test(line)))
+      (last.id === undefined || [BODY_LINE, LINKS, LABELS, REJECTED].some((kind) => kind.test(line)))
     )
       last.lines.push(line);
     else groups.push({ lines: [line] });
@@ -202,9 +207,19 @@ export function labelsIn({ text }: IssueSection): readonly string[] {
   return Array.isArray(labels) ? labels.map(String) : [];
 }
 
+/** The numbers of the rejected pull requests for the issue of a section. */
+export function rejectedPullsIn({ text }: IssueSection): readonly number[] {
+  return REJECTED.exec(text)?.[1]?.split(', ').map(Number) ?? [];
+}
+
+/** The quotation of the title and body in a section. */
+export function quotedIssueText(section: IssueSection): string {
+  return listQuotations(section)[0] ?? '';
+}
+
 /** Whether a section quotes this title and body. */
 export function quotesText(section: IssueSection, [title, body]: readonly [string, string]): boolean {
-  return isQuotation(listQuotations(section)[0] ?? '', quoteText(title, body));
+  return isQuotation(quotedIssueText(section), quoteText(title, body));
 }
 
 /** Whether a section quotes a comment with this text. */

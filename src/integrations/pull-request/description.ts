@@ -5,6 +5,7 @@ import { MAX_CRITERIA } from '#base/limits/tasks.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { namesChangedFiles } from '#domain/queue/queue-record.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { costText, type Usage } from '#domain/task/usage.ts';
@@ -44,6 +45,8 @@ export interface Work {
   readonly commitCount?: number | undefined;
   /** The subjects of the commits of the items, by their ids. */
   readonly subjects?: ReadonlyMap<string, string>;
+  /** The numbers of the earlier pull requests that were closed unmerged, by the ids of their items. */
+  readonly rejectedPulls?: ReadonlyMap<string, readonly number[]>;
   /** What the planner has used before each of the runs. */
   readonly planning?: readonly Usage[];
   /** The pull request whose items alone are to be described. */
@@ -114,9 +117,10 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
   const { goal, notices = [], pull, run, subjects, tasks } = work;
   const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
   const backlog = { goal, pull, run, subjects, tasks, usage };
+  const earlier = headedBlock('earlier attempts', room.list(listRejections(work, markup), 0.1));
   if (pull !== undefined) {
     const { folded, message } = describeBacklog(backlog, { markup, room });
-    return [MESSAGE_MARKER, ...message, ...folded];
+    return [MESSAGE_MARKER, ...message, ...earlier, ...folded];
   }
   const merged = tasks.filter((task) => task.merged && task.revertedBy === undefined && !task.takesOut);
   const taskRows = listTaskBullets(merged, markup);
@@ -135,7 +139,24 @@ function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room 
     folded,
     message: [first, ...rest],
   } = describeBacklog(backlog, { markup, room });
-  return [`${MESSAGE_MARKER}\n${first}`, ...warnings, ...rest, ...headedBlock('other issues', listed), ...folded];
+  return [
+    `${MESSAGE_MARKER}\n${first}`,
+    ...warnings,
+    ...rest,
+    ...earlier,
+    ...headedBlock('other issues', listed),
+    ...folded,
+  ];
+}
+
+/** For each issue that the pull request does again, a line that links those that were rejected. */
+function listRejections({ goal, pull, rejectedPulls }: Work, markup: Markup): readonly string[] {
+  const items = goal?.items?.filter((item) => pull?.items.includes(item.id) ?? hasState(item, 'done')) ?? [];
+  return items.flatMap(({ id, source }) => {
+    const [issue, numbers = []] = [markup.issue(source), rejectedPulls?.get(id)];
+    const links = numbers.map((number) => `#${number}`).join(', ');
+    return issue === undefined || links === '' ? [] : `An earlier change for ${issue} was rejected in ${links}.`;
+  });
 }
 
 function listTaskBullets(merged: readonly TaskJson[], markup: Markup): readonly ClosingRow[] {

@@ -11,7 +11,7 @@ import { nameItem } from '#views/item-names.ts';
 import type { RunContext } from '../record/context.ts';
 import { type ContextSources, describeLostContext, readIssueContext } from './issue-context.ts';
 import { savePictures } from './issue-pictures.ts';
-import { describeOmittedComments, listRemarks, type ThreadSources } from './issue-threads.ts';
+import { describeOmittedComments, listRejectedPulls, listRemarks, type ThreadSources } from './issue-threads.ts';
 
 /** The size limit of an issue that is only context. */
 const MAX_CONTEXT_BYTES = 16 * KIB;
@@ -42,6 +42,7 @@ export function quoteIssue(
     title,
     body,
     labels: labelsAmong(issue, labels),
+    rejectedPulls: listRejectedPulls(issue, sources.records),
     remarks: listRemarks(issue, sources),
   };
   return { ...text, issue, bytes: Buffer.byteLength(`\n\n${formatIssue(text).text}`) };

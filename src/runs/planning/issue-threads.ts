@@ -26,6 +26,12 @@ export function listToldTries({ number }: Issue, records: IssueRecords): readonl
   return (records.get(number)?.history ?? []).filter(({ fate }) => fate !== 'unfinished').slice(-MAX_TRIES);
 }
 
+/** The numbers of our pull requests for an issue that were closed unmerged, oldest first. */
+export function listRejectedPulls({ number }: Issue, records: IssueRecords): readonly number[] {
+  const rejected = (records.get(number)?.history ?? []).filter(({ fate }) => fate === 'rejected');
+  return [...new Set(rejected.flatMap(({ pullRequest = '' }) => /\d+$/.exec(pullRequest)?.map(Number) ?? []))];
+}
+
 /** The trusted remarks about an issue, oldest first. The permissions of its commenters must be loaded. */
 export function listRemarks(issue: Issue, sources: ThreadSources): readonly IssueRemark[] {
   const { changes, permissions, records } = sources;

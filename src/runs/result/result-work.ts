@@ -17,6 +17,7 @@ import type { TaskJson } from '#domain/task/task.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import { resultMessages } from '#domain/task/user-messages.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
+import { isSection, rejectedPullsIn, splitGoal } from '#prompts/issue-text.ts';
 import { readPlannings } from '#swarm/data-dir/plannings.ts';
 import type { DescribedPull } from '#views/closing/item-message.ts';
 import type { RunPlace } from '#work/git/place.ts';
@@ -93,7 +94,8 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   const earlier = await describedRuns(context, run);
   const tasks: TaskJson[] = [];
   const verify = new Set<string>();
-  for (const one of [...earlier.toReversed().map((entry) => readerOf(entry.log, entry.run.id)), store]) {
+  const readers = [...earlier.toReversed().map((entry) => readerOf(entry.log, entry.run.id)), store];
+  for (const one of readers) {
     tasks.push(...(await one.tasks()));
     for (const { worktree } of await mergedSpecs(one)) if (worktree?.verify !== undefined) verify.add(worktree.verify);
   }
@@ -102,6 +104,7 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   return {
     ...{ goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices },
     subjects: await readItemSubjects(context, run, goal),
+    rejectedPulls: await readRejectedPulls(goal, readers),
     tries: await readDescribedTries(context, [...earlier.map((entry) => entry.run).reverse(), run], marked),
     planning: [run, ...earlier.map((entry) => entry.run)].map((one) => wholeCostOf(one).planning.usage),
   };
@@ -119,6 +122,17 @@ async function readDescribedTries(
   const reverted = others.filter(({ pendingRevert }) => tasks.some(({ id }) => id === pendingRevert?.by));
   // A revert of their own work arrives with the same push.
   return [...reverted, ...tries.flatMap((one) => (one.run ? { ...one, pendingRevert: undefined } : []))];
+}
+
+/** The rejected pull requests that the planner has found for each item. The text of the goal has them. */
+async function readRejectedPulls(
+  goal: GoalJson | undefined,
+  runs: readonly Pick<RunStore, 'specification'>[],
+): Promise<ReadonlyMap<string, readonly number[]>> {
+  if (goal?.items === undefined) return new Map();
+  const texts = [goal.text, ...(await Promise.all(runs.map((one) => one.specification())))];
+  const sections = texts.flatMap((text) => splitGoal(text ?? '')).filter(isSection);
+  return new Map(sections.map((section) => [section.id, rejectedPullsIn(section)]));
 }
 
 /** A pull request of items with the messages of its commits. */

@@ -2,7 +2,16 @@ import { expect, test } from 'vitest';
 import { MAX_ISSUE_BYTES } from '#base/limits/tasks.ts';
 import { listRelatedItems } from '#domain/item/related.ts';
 import { goalForItems, goalForPlanner, itemsForTask } from '#prompts/goal-text.ts';
-import { formatIssue, introduceIssues, labelsIn, quotesComment, quotesText, splitGoal } from '#prompts/issue-text.ts';
+import {
+  formatIssue,
+  introduceIssues,
+  isSection,
+  labelsIn,
+  quotesComment,
+  quotesText,
+  rejectedPullsIn,
+  splitGoal,
+} from '#prompts/issue-text.ts';
 import { withReplies } from '#runs/planning/specification.ts';
 
 const format = (number: number, body: string, { comments = [], ...more } = {}) =>
@@ -141,4 +150,10 @@ test.each([1, 30_000])('a section with %i lines tells the texts that it quotes f
   expect(edits.map((text) => quotesText(section, ['Title 1', text]))).toEqual([true, false, false]);
   expect(edits.map((text) => quotesComment(section, `Log:\n${text}`))).toEqual([true, false, false]);
   expect([quotesText(section, ['Other', body]), labelsIn(section)]).toEqual([false, labels]);
+});
+
+test('a section has the rejected pull requests of its issue, which its text cannot forge', () => {
+  const body = 'Its rejected pull requests: 9.';
+  const goal = goalOf(format(1, body, { rejectedPulls: [4, 7] }), format(2, body));
+  expect(splitGoal(goal).filter(isSection).map(rejectedPullsIn)).toEqual([[4, 7], []]);
 });
