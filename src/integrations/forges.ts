@@ -16,7 +16,7 @@ import type { PullRequests } from './github/api.ts';
 import type { CommentResult } from './github/issue-comments.ts';
 import { repositoryAt } from './import/github-repository.ts';
 import { type Tool, toolNamed } from './import/tool.ts';
-import type { Opener, PullRequestPlan } from './pull-request/port.ts';
+import type { Opener, PullRequestPlan, TemplateQuestion } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
 
 export type ForgeName = NonNullable<PullRequestPlan['forge']>;
@@ -100,8 +100,11 @@ export async function openerFor(
 ): Promise<Pick<Opener, 'add' | 'open'>> {
   const opener = await loadOpener(run, retry);
   return {
-    open: async ({ baseTip, place, plan, recordedUrl, replaces, ...work }) =>
-      opener.open({ ...(await openFilter())(work), baseTip, place, plan, recordedUrl, replaces }),
+    async open({ baseTip, place, plan, recordedUrl, replaces, ...work }) {
+      const filter = await openFilter();
+      const answerTemplate = async (question: TemplateQuestion) => filter(await work.answerTemplate?.(question));
+      return opener.open({ ...filter(work), answerTemplate, baseTip, place, plan, recordedUrl, replaces });
+    },
     add: async ({ work, ...push }) => opener.add({ ...push, work: work && (await openFilter())(work) }),
   };
 }

@@ -202,6 +202,11 @@ export function budgetedUsage({ budget: { planning }, usage }: Pick<RunJson, 'bu
   return planning === undefined ? usage : addUsage(usage, planning);
 }
 
+/** Whether any of the budget of a run is left. The reserve for the goal check counts. */
+export function hasBudgetLeft({ budget: { exhausted, reserve } }: RunJson): boolean {
+  return exhausted === null || exhausted === reserve?.reason;
+}
+
 function budgetedPlanning({ budget, plan }: RunRecord): Usage | undefined {
   return budget.hardBudget && plan.planning;
 }

@@ -4,15 +4,16 @@ import * as z from 'zod';
 import { oneLine } from '#base/values/text.ts';
 import { type DigestRow, MAX_DIGEST_ROWS } from '#domain/goal/digest.ts';
 import type { ItemJson } from '#domain/item/item.ts';
-import { digestMessage } from '#prompts/digest.ts';
+import { DIGEST_RULES, digestMessage } from '#prompts/digest.ts';
 import { fingerprintOf, type Remark, TOPICS } from '#views/closing/remarks.ts';
 import { objectSchema } from '#work/executors/results/agent-result.ts';
 import { toStatement } from '#work/executors/results/finding-answer.ts';
+import type { WriterRequest } from '../prepare/writer-call.ts';
 
 const STRING = { type: 'string' };
 
 /** The JSON schema of the answer, for structured output. */
-export const DIGEST_SCHEMA = objectSchema({
+const DIGEST_SCHEMA = objectSchema({
   rows: {
     type: 'array',
     items: objectSchema({ section: { ...STRING, enum: TOPICS }, text: STRING, ids: { type: 'array', items: STRING } }),
@@ -32,14 +33,15 @@ const rowSchema = z.object({
 export function askForRows(
   remarks: readonly Remark[],
   items: readonly ItemJson[],
-): { readonly message: string; read(answer: unknown): readonly DigestRow[] } {
+): Pick<WriterRequest, 'question'> & { read(answer: unknown): readonly DigestRow[] } {
   const ranked = remarks.toSorted((one, other) => Number(one.isMinor) - Number(other.isMinor));
   const distinct = [...new Map(ranked.map((remark) => [fingerprintOf(remark), remark])).values()];
   const byId = new Map(distinct.slice(0, MAX_DIGEST_ROWS).map((remark, at) => [`n${at + 1}`, remark]));
   const entries = [...byId].map(([id, { detail, isMinor, items: issues, rating, text, topic: section }]) => ({
     ...{ id, section, required: !isMinor, issues, rating, text, detail },
   }));
-  return { message: digestMessage(entries, items), read: (answer) => readRows(answer, byId) };
+  const question = { message: digestMessage(entries, items), rules: DIGEST_RULES, schema: DIGEST_SCHEMA };
+  return { question, read: (answer) => readRows(answer, byId) };
 }
 
 /** The rows whose remarks all belong to their section, and to no earlier row. The message adds the required remarks that they lack. */

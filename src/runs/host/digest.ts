@@ -4,7 +4,7 @@ import { ifCode, messageOf, SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import { isCheck } from '#domain/goal/round.ts';
 import { canProgress } from '#domain/run/completion.ts';
-import type { RunJson } from '#domain/run/run.ts';
+import { hasBudgetLeft } from '#domain/run/run.ts';
 import { bareId } from '#domain/task/task-id.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { hasFewFindings, listRemarks } from '#views/closing/remarks.ts';
@@ -27,18 +27,20 @@ export async function writeDueDigest({ askWriter, client, signal, store, warn }:
   const testers = tasks.filter(isCheck);
   const last = testers.find(({ id }) => bareId(id) === goal?.check?.task);
   const verdict = Math.max(...testers.map(({ fence }) => fence ?? 0));
-  if (goal?.items === undefined || last === undefined || canProgress(tasks) || !hasBudget(run)) return;
+  if (goal?.items === undefined || last === undefined || canProgress(tasks) || !hasBudgetLeft(run)) return;
   const { facts } = deriveReport(goal, tasks);
   const remarks = listRemarks(facts);
   if (hasFewFindings(facts) || testers.some((one) => one.digest?.verdict === verdict)) return;
   const tester = await store.spec(last.id);
   if (tester === null || signal.aborted) return;
   const { askForRows } = await import('./digest-question.ts');
-  const { message, read } = askForRows(remarks, goal.items);
-  const { answer, failure, usage } = await askWriter({ message, run, signal, tester }).catch((error: unknown) => {
-    if (!signal.aborted && !(error instanceof SwarmError)) throw error;
-    return { answer: undefined, failure: messageOf(error), usage: undefined };
-  });
+  const { question, read } = askForRows(remarks, goal.items);
+  const { answer, failure, usage } = await askWriter({ question, run, signal, task: tester }).catch(
+    (error: unknown) => {
+      if (!signal.aborted && !(error instanceof SwarmError)) throw error;
+      return { answer: undefined, failure: messageOf(error), usage: undefined };
+    },
+  );
   // An interrupted call is repeated by the next host.
   const digest = { verdict: signal.aborted && answer === undefined ? 0 : verdict, rows: read(answer) };
   const isRejected = answer !== undefined && digest.rows.length === 0 && remarks.some(({ isMinor }) => !isMinor);
@@ -48,9 +50,4 @@ export async function writeDueDigest({ askWriter, client, signal, store, warn }:
   await client
     .execute({ kind: 'record-digest', taskId: last.id, digest, ...present({ usage }) }, LONG_TIMEOUT)
     .catch(ifCode('UNKNOWN_TASK'));
-}
-
-/** Whether any of the budget is left. The reserve for the goal check counts. */
-function hasBudget({ budget: { exhausted, reserve } }: RunJson): boolean {
-  return exhausted === null || exhausted === reserve?.reason;
 }

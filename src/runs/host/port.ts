@@ -7,12 +7,12 @@ import type { IssueReading } from '#domain/item/issue-reading.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import type { Sharing } from '#domain/run/sharing.ts';
 import type { TaskJson } from '#domain/task/task.ts';
-import type { Usage } from '#domain/task/usage.ts';
 import type { QuotedBacklog } from '#integrations/issues/changes.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import type { CommitToRevert } from '#work/worktree/result/revert.ts';
 import type { RunEnding } from '../land/landing-outcome.ts';
 import type { PlannedRun } from '../prepare/plan.ts';
+import type { WriterAnswer, WriterRequest } from '../prepare/writer-call.ts';
 import type { RunStore } from '../read/run-store.ts';
 import type { RunChange } from '../read/watch.ts';
 import type { RunListener } from '../record/events.ts';
@@ -74,21 +74,6 @@ export interface Workplace {
 }
 
 export type SettledChecks = Omit<CommandFields['settle-checks'], keyof RunFence>;
-
-export interface WriterRequest {
-  readonly message: string;
-  readonly run: RunJson;
-  /** The task whose agent, settings and restrictions apply. */
-  readonly tester: TaskSpec;
-  readonly signal: AbortSignal;
-}
-
-/** The parsed `answer`, or why there is none. It has neither if the run has no model to ask. */
-export interface WriterAnswer {
-  readonly answer?: unknown;
-  readonly failure?: string;
-  readonly usage?: Usage;
-}
 
 export interface WorkplaceOptions {
   /** Aborted when the host is to stop: waits and `verify` end, and no pull request is opened. */

@@ -19,7 +19,7 @@ import { removeClientFiles } from '../planning/client-files.ts';
 import { PLANNER_TIMEOUT_MS } from '../planning/draft.ts';
 import type { GoalRequest } from '../planning/goal-plan.ts';
 import { askPlanner, type CheckedAnswer, type PlannerRequest } from '../planning/planner.ts';
-import { plannerConfinement } from '../planning/planner-sandbox.ts';
+import { plannerConfinement } from '../prepare/planner-sandbox.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 

@@ -3,7 +3,7 @@
 import { SwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import { openerFor } from '#integrations/forges.ts';
-import type { Opener, PullRequest } from '#integrations/pull-request/port.ts';
+import type { Opener, PullRequest, TemplateAnswers } from '#integrations/pull-request/port.ts';
 import { isUnanswered } from '#swarm/client/lost-quorum.ts';
 import type { Blocker, Delivery } from '#views/landing-outcome.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
@@ -23,11 +23,24 @@ export async function publish(
     if (refusal !== undefined) throw new SwarmError('STALE_FENCE', `this process no longer hosts run ${run.id}`);
   };
   const openFilter = outgoingFilter(context, store, worktrees.repository);
-  const opener = await openerFor(worktrees, {
+  const forge = await openerFor(worktrees, {
     openFilter,
     onRetry: (text) => onEvent({ type: 'warning', text }),
     signal,
   });
+  // A repetition after an outage does not pay for the answers again.
+  let answers: Promise<TemplateAnswers | undefined> | undefined;
+  const open: Opener['open'] = (work) =>
+    forge.open({
+      ...work,
+      answerTemplate(question) {
+        answers ??= import('./template-answers.ts').then(({ answerTemplate }) =>
+          answerTemplate(options, work, question),
+        );
+        return answers;
+      },
+    });
+  const opener = { ...forge, open };
   try {
     const { change, url } = await waitOutOutage(() => push(opener, confirm), hostWaitOptions(options));
     return { kind: 'proposed', change, url };

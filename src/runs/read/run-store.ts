@@ -9,6 +9,7 @@ import type { RunResult, TargetReading } from '#domain/run/run-result.ts';
 import { markReverted } from '#domain/task/reverts.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { bareId, qualifiedId, renameTask } from '#domain/task/task-id.ts';
+import type { Usage } from '#domain/task/usage.ts';
 import { findRun } from '#swarm/client/run-scope.ts';
 import type { TaskClient } from '#swarm/client/run-view.ts';
 import { LONG_TIMEOUT } from '../record/host-wait.ts';
@@ -30,6 +31,7 @@ export function storeOf(log: RunLog, runId: string) {
     recordResult: (result: RunResult): Promise<void> => log.recordResult(runId, result),
     recordTarget: (reading: TargetReading): Promise<void> => log.recordTarget(runId, reading),
     recordPulls: (pulls: readonly ItemPull[]): Promise<void> => log.recordPulls(runId, pulls),
+    addUsage: (id: TaskId, usage: Usage): Promise<void> => log.addUsage(qualifiedId(runId, id), usage),
     recordFollow: (follow: FollowRecord): Promise<void> => log.recordFollow(runId, follow),
   };
 }

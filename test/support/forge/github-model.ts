@@ -71,6 +71,8 @@ export class GitHubModel {
   name = 'app';
   readonly pulls: Pull[] = [];
   readonly issues: MockIssue[] = [];
+  /** The template for the description of a pull request. */
+  template: string | undefined;
   readonly runs: WorkflowRun[] = [];
   readonly statuses: { readonly commit: string; readonly context: string; state: string }[] = [];
   /** Default: `read`. */

@@ -132,6 +132,8 @@ export function rootOf(model: GitHubModel): object {
       owner: { __typename: 'Organization', id: 'O', login: 'acme' },
     },
     defaultBranchRef: { name: 'main' },
+    pullRequestTemplates: () =>
+      model.template ? [{ filename: 'pull_request_template.md', body: model.template }] : [],
     pullRequest: ({ number }: { number: number }) => node({ id: `PR_${number}` }),
     pullRequests({ baseRefName, headRefName, orderBy, states, ...paging }: Paging & Record<string, unknown>) {
       const found = model.pulls.filter(

@@ -44,7 +44,7 @@ async function write(log: BacklogLog, answer, { run = {} } = {}) {
       ...{ run: async () => ({ ...log.run('r'), ...run }), tasks: async () => log.tasks },
       spec: async (id) => log.task(id).spec,
     },
-    askWriter: async ({ message }) => {
+    askWriter: async ({ question: { message } }) => {
       seen.calls += 1;
       return answer((words) => /"id":"(n\d+)"/.exec(message.split('\n').find((line) => line.includes(words)))[1]);
     },

@@ -34,6 +34,7 @@ import type { BaseTrial } from '../../planning/base-trial.ts';
 import { runBudgetWarnings } from '../../prepare/budget-warnings.ts';
 import { placeRun, type RunPlacement } from '../../prepare/placement.ts';
 import type { PlannedRun } from '../../prepare/plan.ts';
+import type { WriterAnswer, WriterRequest } from '../../prepare/writer-call.ts';
 import { logStore, type RunStore } from '../../read/run-store.ts';
 import { subscribe } from '../../read/watch.ts';
 import type { RunContext } from '../../record/context.ts';
@@ -45,16 +46,7 @@ import { chooseSharing, isShared, memberSwarmFor } from '../../submit/sharing.ts
 import { planCheck } from '../check-task.ts';
 import { archiveRun } from '../clean-up.ts';
 import { nightWarning } from '../night-check.ts';
-import type {
-  Admission,
-  HostClient,
-  LandingEnd,
-  SettledChecks,
-  Workplace,
-  WorkplaceOptions,
-  WriterAnswer,
-  WriterRequest,
-} from '../port.ts';
+import type { Admission, HostClient, LandingEnd, SettledChecks, Workplace, WorkplaceOptions } from '../port.ts';
 import { readPatches } from '../report.ts';
 import type { RunOptions } from '../run-options.ts';
 import { whyOtherLogin } from '../stand-in.ts';
@@ -177,7 +169,7 @@ export class RealWorkplace implements Workplace {
   }
 
   async askWriter(request: WriterRequest): Promise<WriterAnswer> {
-    const { callWriter } = await import('./writer-call.ts');
+    const { callWriter } = await import('../../prepare/writer-call.ts');
     return callWriter(request, { context: this.#options.context, settings: this.#run.settings });
   }
 

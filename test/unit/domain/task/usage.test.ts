@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { addUsage, costText, furthest, NO_USAGE, partialUsage, usageSince, withUnpriced } from '#domain/task/usage.ts';
+import { BacklogLog } from '../../../support/domain/backlog-log.ts';
 import { Log } from '../../../support/domain/log.ts';
 
 const unknown = { ...NO_USAGE, inputTokens: 10, unpricedTokens: 10 };
@@ -79,4 +80,14 @@ test('the mark of an estimate needs level 11', () => {
   expect(log.code({ ...complete, usage: estimate })).toBe('MALFORMED');
   log.ok({ kind: 'raise-level', level: 11 });
   log.ok({ ...complete, usage: estimate });
+});
+
+test('a call after a task has completed counts towards the task and its run', () => {
+  const log = new BacklogLog().deliver();
+  const { id: taskId } = log.tasks.find(({ merged }) => merged);
+  const costs = () => [log.task(taskId).usage?.costMicros ?? 0, log.run('r').usage.costMicros];
+  const before = costs();
+  log.ok({ kind: 'add-usage', taskId, usage: paid });
+  expect(costs()).toEqual(before.map((micros) => micros + paid.costMicros));
+  expect(log.code({ kind: 'add-usage', taskId: 'r/missing', usage: paid })).toBe('UNKNOWN_TASK');
 });

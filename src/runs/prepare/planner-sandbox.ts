@@ -1,4 +1,4 @@
-/** Confines the planner of a plan, and the writer of its closing message. */
+/** Confines the planner of a plan, and the writer of a run's texts for the maintainer. */
 
 import type { AgentDefinition } from '#definitions/agents/definition.ts';
 import type { SandboxSpec } from '#domain/task/sandbox.ts';
