@@ -1,4 +1,4 @@
-/** Turns GitHub issues into the text and the items of a goal. Nothing is written to GitHub. */
+/** Turns GitHub issues into the text and the items of a goal. */
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { MAX_BACKLOG_BYTES, MAX_ITEMS, MAX_STATEMENT_CHARS } from '#base/limits/tasks.ts';
@@ -17,6 +17,7 @@ import { readIssueRecords } from '../read/issue-records.ts';
 import { readCloneHistory } from '../read/issue-tries.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { ExtendedPull } from '../result/extended-pull.ts';
+import { tellWaitingIssues } from '../result/issue-comments.ts';
 import { describeChanges } from './earlier-change.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
 import { listCandidates, type ReadyIssue } from './issue-candidates.ts';
@@ -93,6 +94,8 @@ async function selectBacklog(
   const { candidates, leftOut, source } = listCandidates(read, records, extended);
   const { remarks: skipped, warnings } = describeSkips(leftOut, { records, source, trustLabel });
   for (const text of [...source.warnings, ...warnings]) warn(text);
+  const waiting = leftOut.flatMap(({ isWaiting, key }) => (isWaiting && records.get(Number(key))) || []);
+  if (request.comment) await tellWaitingIssues(waiting, { ...context, signal: signal ?? new AbortController().signal });
   if (candidates.length === 0) {
     const cause =
       leftOut.length === 0 ? '; check --label and --issue' : `: ${counted(leftOut.length, 'issue')} skipped`;

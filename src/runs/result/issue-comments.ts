@@ -7,6 +7,7 @@ import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { listText } from '#base/values/text.ts';
 import { isFixedItem } from '#domain/item/fixed.ts';
+import type { IssueRecord } from '#domain/item/issue-record.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { type CommentResult, commentOnIssuesOf } from '#integrations/forges.ts';
@@ -17,7 +18,6 @@ import { findRepository } from '#work/worktree/checkout/check.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
 import { writePauseOf } from '../prepare/follow-options.ts';
 import { listReadableRuns } from '../read/catalog.ts';
-import type { IssueRecords } from '../read/issue-records.ts';
 import { readCloneHistory } from '../read/issue-tries.ts';
 import type { RunContext } from '../record/context.ts';
 
@@ -36,9 +36,9 @@ export async function tellIssuesOfRun({ goal, id, result }: RunJson, context: Co
 }
 
 /** Tells the issues that wait for news why they do, if this clone knows it and they have not been told. */
-export async function tellWaitingIssues(records: IssueRecords, context: CommentContext): Promise<void> {
+export async function tellWaitingIssues(records: readonly IssueRecord[], context: CommentContext): Promise<void> {
   const waiting = new Map(
-    records.values().flatMap((record) => (record.state === 'waits' ? [[record.source, record.issueTry] as const] : [])),
+    records.flatMap((record) => (record.state === 'waits' ? [[record.source, record.issueTry] as const] : [])),
   );
   if (waiting.size === 0) return;
   await tellLatestTries(({ source, startedAt }) => waiting.get(source)?.startedAt === startedAt, context);

@@ -94,6 +94,9 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   );
   expect((await project.run(['land', id])).stdout).toContain('pull/4 for #106');
   expect((await project.run(['land', id])).stdout).toContain('no pull request needed a change');
+  expect(model.issues.flatMap(({ comments = [], number }) => comments.map(([, body]) => [number, body]))).toEqual([
+    [107, expect.stringContaining('> How many days?')],
+  ]);
   expect(listOpen()).toEqual([
     '#101 CHANGELOG.md item-101',
     '#102 #103 CHANGELOG.md item-102 item-103 rate.txt',
@@ -128,6 +131,26 @@ test('each issue is proposed alone unless it needs another, and is then decided 
     'CHANGELOG.md item-106',
     '#107 CHANGELOG.md item-107',
   ]);
+});
+
+test('a night whose planner only asks comments once it may, and is not taken for an answer', async () => {
+  const { model, night, project } = await nights(['Ask']);
+  const texts = () => model.issues[0].comments?.map(([, body]) => body) ?? [];
+  await night('--no-comment');
+  expect(texts()).toEqual([]);
+  model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
+  const refused = await night('--allow-empty');
+  expect([refused.exitCode, refused.stderr]).toEqual([0, expect.stringMatching(/comment on #101: .*issues: write/)]);
+  model.jobPermissions = undefined;
+  expect((await night()).stderr).toContain('commented on #101');
+  await night();
+  const [question] = texts();
+  expect([question, project.read('calls')]).toEqual([expect.stringContaining('> How many days?'), 'plan\n']);
+
+  model.issues[0].comments.push(['ann', 'Good question.', '2999-01-01T00:00:00Z']);
+  await night();
+  expect(project.read('calls')).toBe('plan\nplan\n');
+  expect(texts()).toEqual([expect.not.stringContaining(question), 'Good question.']);
 });
 
 test('an item is proposed with what its division says it needs, without a failing trial', async () => {
