@@ -88,7 +88,7 @@ export type ProgressEvent =
   | { readonly type: 'node'; readonly id: string; readonly change: 'registered' | 'gone' }
   | { readonly type: 'paused'; readonly reason: string }
   /** The budget is exhausted and scheduling stops, or, if `exhausted` is undefined, scheduling resumes. */
-  | { readonly type: 'budget'; readonly exhausted: string | undefined }
+  | { readonly type: 'budget'; readonly exhausted: string | undefined; readonly hasReserve?: true | undefined }
   | { readonly type: 'resumed' }
   /** `words` states which account is on hold, until when and why, or that it is available again. */
   | { readonly type: 'account'; readonly words: string }
@@ -253,7 +253,7 @@ export class RunProgress {
           .failureLines(event.output)
           .map((text) => ({ type: 'output', taskId: event.taskId, source: 'check', text }));
       case 'budget':
-        return [{ type: 'budget', exhausted: event.exhausted }];
+        return [{ type: 'budget', exhausted: event.exhausted, hasReserve: event.hasReserve }];
       case 'task-forgotten':
         this.#tasks.delete(event.taskId);
         return [];
