@@ -10,6 +10,7 @@ import { listKeptCommits } from './delivery.ts';
 import { listMergedCommits } from './division.ts';
 import { isFixedItem, whyNotFixed } from './fixed.ts';
 import type { IssueMark } from './issue-mark.ts';
+import { isHeldBack } from './issue-reading.ts';
 import type { ItemJson } from './item.ts';
 import { itemState } from './item-state.ts';
 import { findProposedCommit } from './pulls.ts';
@@ -128,12 +129,13 @@ function describeItem(item: ItemJson, run: RunJson, all: readonly TaskJson[]): W
   const lacksBudget = outcome === 'given-up' && lackedBudget(run, { all, tasks });
   // Without a commit of its own, the item is gone when those that do its work are.
   const kept = item.commits === undefined ? needs.filter((one) => one.item) : listKeptCommits(item, all);
+  const isCancelled = run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted';
   const hasEvidence = outcome === 'given-up' || outcome === 'needless';
   return {
     ...{ outcome, of, pullRequest, isHeld, hasLandedEarly: delivery === 'landed' },
     ...(cause?.kind === 'needs' && { needs: cause.items }),
     pendingRevert: findPendingRevert(run, item),
-    isCutShort: lacksBudget || (run.state === 'cancelled' && outcome !== 'fixed' && outcome !== 'reverted'),
+    isCutShort: lacksBudget || isCancelled || (outcome === 'given-up' && isHeldBack(run.goal?.issues, item.id)),
     account: [...new Set([reason, hasEvidence && evidence])].filter(Boolean).join('\n'),
     commits: (outcome === 'fixed' ? kept : commits).map(({ commit }) => findProposedCommit(run.pulls, commit)),
     // Neither the tester nor the budget has ended it, and another try would be refused again.

@@ -22,7 +22,7 @@ interface HoldFacts extends DividedProposals {
  */
 export function listHoldReasons(item: ItemJson, issue: Issue, facts: HoldFacts): readonly string[] {
   const { isRequested, labels, others, own } = facts;
-  const isDue = hasState(item, 'done') && itemState(item).delivery === undefined && item.pullRequest === undefined;
+  const isDue = hasState(item, 'done') && itemState(item).delivery === 'with-run' && item.pullRequest === undefined;
   const linked = nodesOf(issue.closedByPullRequestsReferences).map(({ number }) => number);
   const fixesIssue = ({ issues, number }: OpenProposal): boolean =>
     issues.includes(issue.number) || linked.includes(number);
