@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ifCode } from '#base/errors/errors.ts';
 import type { RunFence, TaskSpec } from '#domain/commands/command.ts';
 import { dueCheck, listDueRemovals, listNotPlanned } from '#domain/goal/due-steps.ts';
-import type { RunGoal } from '#domain/goal/goal.ts';
+import { hasItems, type RunGoal } from '#domain/goal/goal.ts';
 import { checkRounds } from '#domain/goal/round.ts';
 import { narrowGoal } from '#domain/goal/scope.ts';
 import { wholeGoal } from '#domain/goal/specification.ts';
@@ -40,13 +40,13 @@ async function planOf(store: RunStore, saved: readonly TaskSpec[]): Promise<read
   return specs;
 }
 
-/** Reads the issues of the goal again, and records what has changed. */
+/** Reads the issues of the goal again, and records what has changed, and which items cannot be pushed. */
 export async function recordIssueChanges(
   { client, readIssues, store }: CheckAccess,
   planned: PlannedRun,
   held: RunFence,
 ): Promise<void> {
-  if (!planned.goal?.criteria.some(({ item }) => item?.source !== undefined)) return;
+  if (!hasItems(planned.goal)) return;
   const run = await store.run();
   const { goal, plannedGoal, reason = '' } = run;
   const known = {

@@ -4,6 +4,7 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
 import { hasWorkToLand, isAtRest } from '#domain/goal/scope.ts';
+import type { IssueReading } from '#domain/item/issue-reading.ts';
 import { isFinal } from '#domain/run/completion.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
@@ -17,10 +18,12 @@ import type { RunEnding } from './landing-outcome.ts';
 import { type LanderOptions, type StepOptions, stepOptionsOf, tryHolding } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { bringUpToDate, catchUpWithPullBranch, prepareProposal } from './result-update.ts';
+import { isWorkflowForbidden, withUnpushableItems } from './unpushable-items.ts';
 
 export class Lander {
   readonly #options: StepOptions;
   #preparation: Preparation = { notices: [] };
+  #isWorkflowForbidden: boolean | undefined;
 
   constructor(options: LanderOptions) {
     this.#options = stepOptionsOf(options);
@@ -48,6 +51,15 @@ export class Lander {
     if (options.run.goal?.unfinished === undefined) return;
     if (options.worktrees.pullRequest !== undefined && !(await mayBeProposed(options))) return;
     await waitOutOutage(() => recordTarget(options), hostWaitOptions(options)).catch(ifSwarmError);
+  }
+
+  /** Adds the items that the token may not push to a reading of the issues. A failure is left to the delivery. */
+  async addUnpushable(reading: IssueReading | undefined): Promise<IssueReading | undefined> {
+    const isForbidden = async (): Promise<boolean> => {
+      this.#isWorkflowForbidden ??= await isWorkflowForbidden(this.#options).catch(ifSwarmError);
+      return this.#isWorkflowForbidden === true;
+    };
+    return (await withUnpushableItems(this.#options, reading, isForbidden).catch(ifSwarmError)) ?? reading;
   }
 
   /** Lets tasks that are parked on a failing base continue, if the user has committed a fix. */

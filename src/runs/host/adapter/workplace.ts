@@ -165,7 +165,8 @@ export class RealWorkplace implements Workplace {
     const { readIssueChanges } = await import('#integrations/issues/changes.ts');
     const { continues = [], prPerItem, pullRequest, repository = context.cwd } = this.#run.settings.worktrees ?? {};
     const runs = [...continues, this.#runId];
-    return readIssueChanges(backlog, { cwd: repository, prPerItem, pullRequest, runs, signal });
+    const reading = await readIssueChanges(backlog, { cwd: repository, prPerItem, pullRequest, runs, signal });
+    return this.#landing === undefined ? reading : this.#landing.lander.addUnpushable(reading);
   }
 
   async askWriter(request: WriterRequest): Promise<WriterAnswer> {
