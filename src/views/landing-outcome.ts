@@ -2,6 +2,7 @@
 
 import type { TaskSpec } from '#domain/commands/command.ts';
 import type { RunJson } from '#domain/run/run.ts';
+import type { DeliveryRefusal } from '#domain/run/run-result.ts';
 import type { ArchivedFiles } from '#domain/task/worktree.ts';
 import type { NamedItems } from './item-names.ts';
 
@@ -66,9 +67,14 @@ export type Delivery = Readonly<
 
 /**
  * What a landing with `prPerItem` has done. Each of `failures` names some work, and says why it is in no pull request.
- * `isOutage` is true if an outage has caused some of them.
+ * `isOutage` is true if an outage has caused some of them, and `refused` is present if a refusal has.
  */
-type ItemProposals = Readonly<{ changes: readonly PullChange[]; failures: readonly string[]; isOutage?: boolean }>;
+type ItemProposals = Readonly<{
+  changes: readonly PullChange[];
+  failures: readonly string[];
+  isOutage?: boolean;
+  refused?: DeliveryRefusal;
+}>;
 
 export type PullChange = Readonly<{ change: 'closed' | 'opened' | 'updated'; items: readonly string[]; url: string }>;
 
@@ -109,8 +115,8 @@ export type Mismatch = Readonly<
 /** A reason not to land that no agent can remove. `reason` is the text of git, the forge or a failed check. */
 export type Refusal = Readonly<
   | { kind: 'interrupted'; reason?: string }
-  /** `isOutage`: a remote or the forge was unavailable, so the same request may succeed later. */
-  | { kind: 'error'; reason: string; isOutage?: boolean }
+  /** `isOutage`: a remote or the forge was unavailable, so the same request may succeed later. `refused`: it has said no. */
+  | { kind: 'error'; reason: string; isOutage?: boolean; refused?: DeliveryRefusal }
   | { kind: 'files-in-the-way' | 'target-busy' | 'other-login' | 'result-fails'; reason: string }
   | { kind: 'cancelled' }
   | { kind: 'goal-open'; goal: RunJson['goal'] }

@@ -32,6 +32,12 @@ const FOR_ENDED_RUNS: readonly Refusal['kind'][] = [
 
 const REST_FOLLOWS = ': the finished part has landed, and the rest follows when it is done';
 
+/** What a user can change if a remote refuses every push. */
+export const PUSH_REMEDIES: readonly string[] = [
+  'if a rule restricts the names of branches, set `branchPrefix` in raft-manager.yaml, and run: raft-manager trust raft-manager.yaml',
+  'if you may not push there, add your fork as a remote, and run: git config remote.pushDefault REMOTE',
+];
+
 interface LandFlags {
   readonly into?: string | undefined;
   readonly pr?: boolean;
@@ -263,7 +269,7 @@ function explainRefusal(refusal: Refusal, facts: LandingFacts): Explanation {
       return [refusal.reason ?? 'interrupted', `to continue: ${command}`];
     }
     case 'error':
-      return [refusal.reason, `to try again: ${retry}`];
+      return [refusal.reason, ...(refusal.refused === 'push' ? PUSH_REMEDIES : []), `to try again: ${retry}`];
     case 'files-in-the-way':
       return [refusal.reason, `commit, stash (with -u) or move these files, then run: ${retry}`];
     case 'target-busy':

@@ -1,10 +1,12 @@
 /**
- * Finds out whether a remote accepts a push, without publishing any work. Neither a dry run nor the API of GitHub can tell,
- * because the remote applies its rules only to what it receives. So a made-up commit goes to a branch, which is deleted at once.
+ * Finds out whether a remote accepts a push, without publishing any work. A dry run shows only whether the login may write,
+ * because a remote applies its rules to what it receives. For those, a made-up commit goes to a branch, which is deleted at once.
  */
 
 import { randomBytes } from 'node:crypto';
-import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { externalError, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
+import { gitReason, isAccessRefused } from '#base/shell/git-errors.ts';
+import { plain } from '#base/shell/plain-text.ts';
 import { gitAt, type RunPlace, toRemoteBranch } from '#work/git/place.ts';
 import { pushSettings } from '#work/git/push-options.ts';
 import { commitSettingsAt, signingOption } from '#work/git/signing.ts';
@@ -28,14 +30,27 @@ export const WORKFLOWS = '.github/workflows';
 const IDLE_WORKFLOW =
   'on: workflow_call\njobs:\n  idle:\n    runs-on: ubuntu-latest\n    steps:\n      - run: "true"\n';
 const MESSAGE = 'chore: test whether raft-manager may push\n\n[skip ci]\n';
+const PUSH = ['push', '--quiet', '--no-verify', '--no-follow-tags', '--recurse-submodules=no'];
 const TIMEOUT_MS = 2 * 60_000;
+/** The timeout of a dry run, for which a user waits. */
+const DRY_RUN_TIMEOUT_MS = 20_000;
+
+/** Changes nothing. A remote that does not answer may be back in time. @throws SwarmError BAD_INPUT if the login may not write. */
+export async function checkWriteAccess(place: Repository, remote: string): Promise<void> {
+  const args = [...PUSH, '--dry-run', '--', remote, 'HEAD:refs/heads/raft/dry-run'];
+  const run = { exitCodes: [1, 128], settings: await pushSettings(place), timeoutMs: DRY_RUN_TIMEOUT_MS };
+  const { output = '' } = (await gitAt(place, args, run).catch(ifSwarmError)) ?? {};
+  if (!isAccessRefused(output)) return;
+  const remedy = 'a workflow needs "contents: write"; to push to a fork, run "git config remote.pushDefault REMOTE"';
+  throw externalError('service', `--pr: cannot push to ${remote}: ${plain(gitReason(output))}\n${remedy}`);
+}
 
 /** Returns git's error if the push fails. @throws SwarmError if git cannot write the commit. */
 export async function tryPush(place: Repository, trial: TrialPush): Promise<SwarmError | undefined> {
   const { remote, signal, warn } = trial;
   const branch = toRemoteBranch(`raft/trial-${randomBytes(4).toString('hex')}/push`, trial);
   const commit = await writeTrialCommit(place, trial);
-  const args = ['push', '--quiet', '--no-verify', '--no-follow-tags', '--recurse-submodules=no', '--', remote];
+  const args = [...PUSH, '--', remote];
   const run = { settings: await pushSettings(place), timeoutMs: TIMEOUT_MS };
   try {
     await gitAt(place, [...args, `${commit}:refs/heads/${branch}`], { ...run, signal });

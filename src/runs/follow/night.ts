@@ -16,8 +16,21 @@ import type { Night } from './earlier-pulls.ts';
 
 /**
  * Takes the steps that precede the new work of a night, in order. The user must have allowed the night to run.
+ *
+ * @throws SwarmError as `repeatRefusedDeliveries`
  */
 export async function beginNight(night: Night, context: RunContext): Promise<NightStart> {
+  await deliverEarlierWork(night, context);
+  return careForPulls(night, context);
+}
+
+async function deliverEarlierWork(night: Night, context: RunContext): Promise<void> {
+  const { repeatRefusedDeliveries } = await import('./refused-deliveries.ts');
+  const signal = withinTimeLimit(night.signal, context.timeLimit, reserveTimeOf);
+  await repeatRefusedDeliveries(context, { ...night, signal });
+}
+
+async function careForPulls(night: Night, context: RunContext): Promise<NightStart> {
   const { careForEarlierPulls } = await import('./earlier-pulls.ts');
   const signal = withinTimeLimit(night.signal, context.timeLimit, reserveTimeOf);
   return careForEarlierPulls({ ...night, signal }, context);
@@ -27,7 +40,7 @@ export async function beginNight(night: Night, context: RunContext): Promise<Nig
 export type NightReport = RunReport & { readonly earlierPulls?: NightStart['pulls'] };
 
 interface NightRun extends Omit<Night, 'planRun'> {
-  /** Set if a caller waits for the start of the run. The earlier work then comes last, with what the run leaves of the budget. */
+  /** Set if a caller waits for the start of the run. The earlier pull requests then come last, with what the run leaves of the budget. */
   readonly isDetached?: boolean;
   /** Hosts the run with these limits. */
   execute(budget: UsageLimits): Promise<RunReport>;
@@ -38,10 +51,15 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
   const { budget, execute, isDetached, signal, trial } = options;
   if (run.night === undefined && !isNewNight(run)) return execute(budget);
   const [limits, night] = [limitsAtStart(run, budget), { ...options, planRun: async () => run }];
+  const stopTrial = async (error: unknown): Promise<never> => {
+    await trial?.stop();
+    throw error;
+  };
   if (run.night === undefined && isDetached) {
+    await deliverEarlierWork(night, context).catch(stopTrial);
     const report = await execute(budget);
     if (signal.aborted || report.run.state === 'interrupted' || report.run.state === 'cancelled') return report;
-    const { pulls } = await beginNight({ ...night, used: budgetedUsage(report.run) }, context);
+    const { pulls } = await careForPulls({ ...night, used: budgetedUsage(report.run) }, context);
     return { ...report, earlierPulls: pulls };
   }
   const begin = async (): Promise<NightStart> => {
@@ -49,11 +67,6 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
     if (signal.aborted) throw new SwarmError('STOPPED', 'interrupted; no new work was started');
     return begun;
   };
-  const { pulls, usage } =
-    run.night ??
-    (await begin().catch(async (error: unknown) => {
-      await trial?.stop();
-      throw error;
-    }));
+  const { pulls, usage } = run.night ?? (await begin().catch(stopTrial));
   return { ...(await execute(isNothing(usage) ? budget : limitsLeft(limits, usage))), earlierPulls: pulls };
 }

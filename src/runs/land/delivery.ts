@@ -24,6 +24,7 @@ import { factsOf, type RunEnding, recordOf } from './landing-outcome.ts';
 import { destinationOf, type LandingVeto, landOnBranch } from './landing-rule.ts';
 import { baseLackedBy, failedAt, type Noted, type StepOptions, syncBranches, tryHolding } from './landing-steps.ts';
 import { propose } from './proposal.ts';
+import { describePush } from './push-record.ts';
 import { landInto } from './result-update.ts';
 
 /** What a host has found out while it prepared the result, before it closed the run. */
@@ -54,11 +55,12 @@ export async function landResult(
     total: tasks.filter(({ abandoned, role, takesOut }) => (role ?? takesOut) === undefined && !abandoned).length,
   };
   const delivery = value.kind === 'mismatched' ? { ...value, ...present({ agent: preparation.agent }) } : value;
-  const { landedPart, state } = await store.run();
+  const latest = await store.run();
+  const { landedPart, state } = latest;
   const isUnfinished = ending !== 'complete' && !hasRunEnded(state);
   const outcome = { ...factsOf(by.kind, run, worktrees), isUnfinished, landedPart, ...delivery, tally };
   const record = recordOf(outcome);
-  if (record !== undefined) await recordResult(options, record);
+  if (record !== undefined) await recordResult(options, { ...record, ...describePush(options, delivery, latest) });
   const logged = validNotices((await store.queue()) ?? { notices: [] }).filter((one) => !shown.has(one));
   const warnings = hasEnded && outcome.kind === 'landed' ? await goalWarnings(context, await store.run()) : [];
   return { ...outcome, notices: [...new Set([...logged, ...preparation.notices, ...notices, ...warnings])] };

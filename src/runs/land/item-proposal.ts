@@ -2,7 +2,9 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
+import { present } from '#base/values/present.ts';
 import type { ItemPull } from '#domain/item/pulls.ts';
+import { type DeliveryRefusal, stopsNights } from '#domain/run/run-result.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import type { Delivery, PullChange } from '#views/landing-outcome.ts';
 import { isMergedInto } from '#work/git/place.ts';
@@ -37,6 +39,7 @@ class PullSender {
   readonly #changes = new Map<string, PullChange>();
   readonly #failures = new Map<string, string>();
   #isOutage = false;
+  #refused: DeliveryRefusal | undefined;
   #stop: Delivery | undefined;
   #latest: Promise<unknown> | undefined;
 
@@ -59,11 +62,12 @@ class PullSender {
     if (this.#stop !== undefined) return this.#stop;
     const [changes, failures] = [[...this.#changes.values()], [...unplaced, ...this.#failures.values()]];
     const { pulls = [] } = await this.#options.store.run();
-    const [url, isOutage] = [[...changes, ...pulls].find((one) => one.url !== undefined)?.url, this.#isOutage];
-    if (url !== undefined) return { kind: 'proposed', change: 'updated', url, items: { changes, failures, isOutage } };
+    const url = [...changes, ...pulls].find((one) => one.url !== undefined)?.url;
+    const cause = { isOutage: this.#isOutage, ...present({ refused: this.#refused }) };
+    if (url !== undefined) return { kind: 'proposed', change: 'updated', url, items: { changes, failures, ...cause } };
     return failures.length === 0
       ? undefined
-      : failedAt('push', { kind: 'error', reason: failures.join('\n'), isOutage }, this.#options);
+      : failedAt('push', { kind: 'error', reason: failures.join('\n'), ...cause }, this.#options);
   }
 
   async #execute({ change, isReplaced, pull }: PullOrder): Promise<ItemPull> {
@@ -83,6 +87,7 @@ class PullSender {
     } else if (sent.kind === 'blocked' && sent.refusal.kind === 'error') {
       this.#failures.set(branch, `${items.join(', ') || branch}: ${sent.refusal.reason}`);
       this.#isOutage ||= sent.refusal.isOutage === true;
+      if (!stopsNights(this.#refused)) this.#refused = sent.refusal.refused ?? this.#refused;
     } else this.#stop = sent;
     return pull;
   }

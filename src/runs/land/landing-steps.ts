@@ -1,8 +1,10 @@
 /** The options of a landing, and the helpers that run one of its steps while this process holds the merge queue. */
 
 import { availableParallelism } from 'node:os';
-import { hasCode, hasExternalCode, isTransient, messageOf } from '#base/errors/errors.ts';
+import { hasCode, hasExternalCode, isTransient, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { present } from '#base/values/present.ts';
 import type { RunJson } from '#domain/run/run.ts';
+import { refusalOf } from '#integrations/pull-request/push.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import {
   type Blocker,
@@ -69,7 +71,13 @@ export function tryHolding<T>(
 
 /** The refusal for an error of git, a remote or the forge. */
 export function errorRefusal(error: unknown): Refusal {
-  return { kind: 'error', reason: messageOf(error), ...(hasCode(error, 'UNAVAILABLE') && { isOutage: true }) };
+  const refused = present({ refused: error instanceof SwarmError ? refusalOf(error) : undefined });
+  return {
+    kind: 'error',
+    reason: messageOf(error),
+    ...refused,
+    ...(hasCode(error, 'UNAVAILABLE') && { isOutage: true }),
+  };
 }
 
 /** Moves the result branch to the head that the log records, without waiting for a lock or a remote. Returns notices for the user. */

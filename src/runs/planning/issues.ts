@@ -19,6 +19,7 @@ import type { ReadContext, RunContext } from '../record/context.ts';
 import type { ExtendedPull } from '../result/extended-pull.ts';
 import { tellWaitingIssues } from '../result/issue-comments.ts';
 import { describeChanges } from './earlier-change.ts';
+import { checkEarlierRefusal } from './earlier-refusal.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
 import { listCandidates, type ReadyIssue } from './issue-candidates.ts';
 import { quoteIssue, writeSections } from './issue-sections.ts';
@@ -101,6 +102,7 @@ async function selectBacklog(
       leftOut.length === 0 ? '; check --label and --issue' : `: ${counted(leftOut.length, 'issue')} skipped`;
     throw new SwarmError('BAD_INPUT', `no open issue of ${source.origin} is left to plan${cause}`, { isEmpty: true });
   }
+  await checkEarlierRefusal(records, request, { ...context, repository });
   // Only the issues that can get into the plan cost further work.
   const first = selectIssues(
     candidates.map((one) => ({ ...one, bytes: 0 })),

@@ -20,6 +20,7 @@ import { wholeGoal } from '#domain/goal/specification.ts';
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullTarget } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
+import { checkWriteAccess } from '#integrations/pull-request/trial-push.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { checkBranchName, currentBranch, tipOf } from '#work/git/branches.ts';
 import { hasGitHook } from '#work/git/git-hooks.ts';
@@ -174,6 +175,8 @@ async function planPullStart(
 ): Promise<PullStart> {
   const prPerItem = choosePerItem(file, { options, pullRequest });
   if (pullRequest === undefined) return {};
+  // The plan of a merge request has checked this.
+  if (pullRequest.forge !== 'gitlab') await checkWriteAccess(place, pullRequest.remote);
   const extended = await fetchPullOfGoal(
     { ...place, pullRequest },
     wholeGoal({ text: file.defaults.goal, ...file.runGoal }),

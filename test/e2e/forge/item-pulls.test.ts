@@ -284,6 +284,41 @@ test('a run that waits proposes what is finished, and later adds to the right on
   expect(listOpen()).toEqual(['#102 CHANGELOG.md item-102 more', '#103 CHANGELOG.md item-103']);
 });
 
+test('after a refused push no night plans, with or without the run, until `branchPrefix` lets it through', async () => {
+  const { it, listOpen, model, night, project } = await nights(['']);
+  it.hook(it.bare, 'update', '[[ $1 != refs/heads/raft/* ]] || { echo "Creations are restricted."; exit 1; }');
+  expect((await night()).stdout).toContain('set `branchPrefix`');
+  expect(JSON.stringify(model.issues[0].comments)).toContain('its push was refused');
+  model.issues.push({ number: 102, body: '' });
+  project.write('calls', '');
+  for (const more of [[], ['--dir', `${project.folder}/fresh`]]) {
+    const { exitCode, stderr } = await night('--allow-empty', ...more);
+    expect([exitCode, project.read('calls')], stderr).toEqual([1, '']);
+    expect(stderr).toMatch(/Creations are restricted.*set `branchPrefix`/s);
+  }
+
+  it.repository.commit({ 'raft-manager.yaml': 'branchPrefix: feature/\n' });
+  await project.run(['trust', 'raft-manager.yaml']);
+  const { exitCode, stderr } = await night();
+  expect(exitCode, stderr).toBe(0);
+  expect(listOpen()).toEqual(['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102']);
+  expect(project.read('calls')).not.toContain('do-item-101');
+  expect(model.pulls.map(({ branch }) => branch.split('/')[0])).toEqual(['feature', 'feature']);
+});
+
+test('a workflow that the token may not push costs only its item, once', async () => {
+  const script = 'do: mkdir -p .github/workflows; echo name: CI > .github/workflows/ci.yml end';
+  const { it, listOpen, model, night, project } = await nights(['', script], '--pr');
+  const refusal = 'refusing to allow a GitHub App to create or update workflow `.github/workflows/ci.yml`';
+  it.hook(it.bare, 'update', `[ -z "$(git rev-list main..$3 -- .github)" ] || { echo '${refusal}'; exit 1; }`);
+  const { stderr, stdout } = await night();
+  expect(listOpen(), stdout + stderr).toEqual(['#101 CHANGELOG.md item-101']);
+  expect(JSON.stringify(model.issues[1].comments)).toMatch(/could not be pushed.*workflows/);
+  project.write('calls', '');
+  for (const more of [[], ['--dir', `${project.folder}/fresh`]])
+    expect([(await night('--allow-empty', ...more)).exitCode, project.read('calls')]).toEqual([0, '']);
+});
+
 test('for a goal without items, the flag is refused and the key gives one pull request', async () => {
   const it = await FollowedProject.open({ host: 'git.example.test', plan: { prPerItem: true } });
   const run = it.runArguments().filter((word) => word !== '--pr');

@@ -4,6 +4,7 @@ import { openPullRequest, planPullRequest } from '#integrations/github/pull-requ
 import type { Tool } from '#integrations/import/tool.ts';
 import { titleOf } from '#integrations/pull-request/description.ts';
 import { baseRemoteFor, baseRemoteOf, pushRemoteOf } from '#integrations/pull-request/remotes.ts';
+import { checkWriteAccess, tryPush } from '#integrations/pull-request/trial-push.ts';
 import { fetchBase } from '#runs/result/landing-base.ts';
 import { isProposalBranch } from '#work/git/place.ts';
 import { TASK } from '../../../support/domain/ended-task.ts';
@@ -100,6 +101,42 @@ test('`branchPrefix` names the branch, and a run keeps its pull request when tha
   const ours = ['raft/r1/result', 'a/b/plan-0102-2200-148207-2/item/item-7', 'x-plan-0102-2200-148207/result'];
   const theirs = ['feature/search/result', 'feature/cart/item/price', 'a/plan-0102-2200-148207/task/result'];
   expect([...ours, ...theirs].filter(isProposalBranch)).toEqual(ours);
+});
+
+test('a refusal says whether it would meet other work too', async () => {
+  const { gh, github, repository, work } = await withRemote();
+  await merge(repository, 'one');
+  const hook = (script: string): void =>
+    writeFileSync(`${repository.folder}/remote.git/hooks/update`, `#!/bin/sh\n${script}`, { mode: 0o755 });
+  mkdirSync(`${repository.folder}/remote.git/hooks`, { recursive: true });
+  for (const { refusal, said } of [
+    { refusal: 'push', said: 'GH013: Cannot create ref due to creations being restricted.' },
+    { refusal: 'push', said: 'GH013: Commits must have verified signatures.' },
+    { refusal: 'work', said: 'GH013: Push cannot contain secrets' },
+    { refusal: 'work', said: 'GH001: Large files detected.' },
+    { refusal: 'work', said: 'refusing to allow an OAuth App to create or update workflow `.github/workflows/a.yml`' },
+  ]) {
+    hook(`echo '${said}'; exit 1`);
+    await expect(openPullRequest(gh, work), said).rejects.toMatchObject({ details: { refusal } });
+  }
+  hook('');
+  github.intercept = (query, execute) => (query.startsWith('mutation') ? rejected('Not permitted') : execute());
+  await expect(openPullRequest(gh, work)).rejects.toMatchObject({ details: { refusal: 'request' } });
+});
+
+test('a trial push leaves no branch, and a dry run finds a login that may not write', async () => {
+  const { repository } = await withRemote();
+  const { folder, place } = repository;
+  mkdirSync(`${folder}/remote.git/hooks`, { recursive: true });
+  const rule = '#!/bin/sh\n! git diff --name-only main $3 | grep workflows';
+  writeFileSync(`${folder}/remote.git/hooks/update`, rule, { mode: 0o755 });
+  const trial = { parent: repository.git('rev-parse', 'main'), remote: 'origin', signal: undefined, warn: expect.fail };
+  expect(await tryPush(place, { ...trial, change: 'nothing' })).toBeUndefined();
+  expect((await tryPush(place, { ...trial, change: 'workflow' }))?.message).toContain('.github/workflows/');
+  await checkWriteAccess(place, 'origin');
+  expect(repository.in(`${folder}/remote.git`, 'for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
+  repository.git('config', 'remote.origin.receivepack', 'echo Permission to acme/app.git denied to me. >&2; false');
+  await expect(checkWriteAccess(place, 'origin')).rejects.toThrow(/cannot push to origin: Permission.*pushDefault/s);
 });
 
 test('the head is pushed, and not the foreign commits of the result branch', async () => {
