@@ -171,7 +171,7 @@ async function targetOf(
   }
   if (pr) {
     const settings = settingsOf(context.project, run);
-    return { ...worktrees, pullRequest: await findPullRequestTarget(context, settings, { ...worktrees, into }) };
+    return { ...worktrees, pullRequest: await findPullRequestTarget(context, settings, { ...worktrees, into, run }) };
   }
   const branch = into ?? (await currentBranch(worktrees));
   if (branch === resultBranch(worktrees.run)) {

@@ -354,15 +354,11 @@ function withoutPullRequest(settings: RunSettings, { pr }: ResumeOptions): RunSe
   return { ...settings, worktrees };
 }
 
-async function withPullRequest(
-  settings: RunSettings,
-  { id, into }: RunJson,
-  context: RunContext,
-): Promise<RunSettings> {
+async function withPullRequest(settings: RunSettings, run: RunJson, context: RunContext): Promise<RunSettings> {
   const { worktrees } = settings;
   if (worktrees === undefined) throw new SwarmError('BAD_INPUT', '--pr requires a run whose tasks use worktrees');
   if (worktrees.pullRequest?.branch !== undefined) return settings;
-  const target = { into: into ?? undefined, repository: worktrees.repository, run: id };
+  const target = { into: run.into ?? undefined, repository: worktrees.repository, run };
   const pullRequest = await findPullRequestTarget(context, settings, target);
   return { ...settings, worktrees: { ...worktrees, pullRequest } };
 }

@@ -17,6 +17,7 @@ import {
 import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { hasItems } from '#domain/goal/goal.ts';
 import { wholeGoal } from '#domain/goal/specification.ts';
+import { listPullRequests, type RunJson } from '#domain/run/run.ts';
 import { planPullRequest } from '#integrations/forges.ts';
 import type { PullTarget } from '#integrations/pull-request/last-fetched.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
@@ -253,18 +254,21 @@ export function isSharedResult(name: string): boolean {
 
 /**
  * Plans the pull request of a run that has already started. A `forge` that was set in the project file since then
- * replaces that of the run, because nothing else can correct it.
+ * replaces that of the run, because nothing else can correct it. A run that has a pull request keeps its remote,
+ * from which alone that can be updated.
  *
  * @throws SwarmError BAD_INPUT
  */
 export async function findPullRequestTarget(
   context: Pick<RunContext, 'cwd' | 'environment'>,
-  { besides, startKeys }: RunSettings,
-  target: { readonly into: string | undefined; readonly repository: string; readonly run: string },
+  { besides, startKeys, worktrees }: RunSettings,
+  { run, ...target }: { readonly into: string | undefined; readonly repository: string; readonly run: RunJson },
 ): Promise<PullRequestPlan> {
   const current = (await loadAllowedKeys(context).catch(ifSwarmError))?.forge;
   const edited = current === besides.project?.forge ? undefined : current;
-  return planPullRequest({ ...target, forge: edited ?? startKeys?.forge });
+  const plan = await planPullRequest({ ...target, forge: edited ?? startKeys?.forge, run: run.id });
+  const remote = listPullRequests(run).length > 0 ? worktrees?.pullRequest?.remote : undefined;
+  return remote && (await checkRemote(target, remote).catch(ifSwarmError)) ? { ...plan, remote } : plan;
 }
 
 /**
