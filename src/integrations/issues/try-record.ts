@@ -14,6 +14,7 @@ import { parseJson } from '#base/protocol/stored-format.ts';
 import { shortened } from '#base/values/text.ts';
 import { listAwaitedIssues } from '#domain/item/issue-record.ts';
 import { ISSUE_OUTCOMES, type IssueTry } from '#domain/item/issue-try.ts';
+import type { PendingRevert } from '#domain/run/run.ts';
 import { DELIVERY_REFUSALS } from '#domain/run/run-result.ts';
 import { keyIn, sourceOf } from '../import/source.ts';
 
@@ -26,10 +27,10 @@ const MAX_RECORD_CHARS = 28_000;
 /** A record has a line of its own, so the quotation of one does not match. */
 const RECORD = /^<!-- raft-manager record (\{[^\n]*\}) -->(?=\r?$)/gm;
 /**
- * The characters that are written as escapes of JSON. They could end the HTML comment or its line, or mention a person or an
- * issue once a squash merge has copied the description into a commit.
+ * The characters that are percent-encoded. They could end the HTML comment, or mention a person or an issue once a squash merge has
+ * copied the description into a commit. The escapes of JSON will not do, because gh 2.23 garbles each `\u00` in a text that it reads.
  */
-const UNSAFE = /[<>@#\u007f-\u009f\u2028\u2029]|-(?=[-\d])|\/(?=\d)/g;
+const UNSAFE = /[%<>@#]|-(?=[-\d])|\/(?=\d)|(?<=\\)u/g;
 
 const recordSchema = z.object({ format: z.number(), issues: z.record(z.string().regex(/^\d+$/), z.unknown()) });
 const entrySchema = z.object({
@@ -80,7 +81,7 @@ function toEntry(issueTry: IssueTry, accountChars: number): z.input<typeof entry
 
 function formatEntries(entries: readonly (readonly [string, object])[]): string {
   const json = JSON.stringify({ format: FORMAT, issues: Object.fromEntries(entries) });
-  const escaped = json.replace(UNSAFE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const escaped = json.replace(UNSAFE, (char) => `%${char.charCodeAt(0).toString(16)}`);
   return `<!-- raft-manager record ${escaped} -->`;
 }
 
@@ -91,7 +92,8 @@ export interface TryRecord extends z.infer<typeof recordSchema> {
 
 /** The last record in a text. */
 export function findTryRecord(text: string): TryRecord | undefined {
-  const [line = '', json = ''] = [...text.matchAll(RECORD)].at(-1) ?? [];
+  const [line = '', escaped = ''] = [...text.matchAll(RECORD)].at(-1) ?? [];
+  const json = escaped.replace(/%([0-9a-f]{2})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)));
   const { data } = recordSchema.safeParse(parseJson(json));
   return data && { ...data, line };
 }
@@ -123,8 +125,13 @@ export function listRecordedTries(
         ...place,
         ...fields,
         pullRequest: undefined,
-        pendingRevert: { id: '', by: '', command: '', pullRequest },
+        pendingRevert: toRevertIn(pullRequest),
       };
     return { ...place, ...fields, needs: awaits.map((other) => `item-${other}`) };
   });
+}
+
+/** A revert of which only the pull request is known. */
+export function toRevertIn(pullRequest: string): PendingRevert {
+  return { id: '', by: '', command: '', pullRequest };
 }

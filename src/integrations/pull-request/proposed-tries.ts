@@ -8,6 +8,7 @@ import { itemState } from '#domain/item/item-state.ts';
 import { findProposedCommit, type ItemPull } from '#domain/item/pulls.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { findItemWait, type ReportedRun } from '#views/waiting-items.ts';
+import { toRevertIn } from '../issues/try-record.ts';
 
 /** The fields of the `Work` of a description that decide its tries. */
 interface TriedWork {
@@ -29,18 +30,25 @@ export function listProposedTries(work: TriedWork): readonly IssueTry[] {
     const item = goal?.items?.find(({ source }) => source === issueTry.source);
     if (pull !== undefined && !pull.items.includes(item?.id ?? '')) return [];
     if (goal === undefined || item === undefined) return issueTry;
-    // The record of a part that was merged earlier is in the pull request of that part.
-    return wasMerged && itemState(item).delivery === 'landed' ? [] : updateTry(issueTry, item, { ...work, goal });
+    const isInEarlierPart = wasMerged && itemState(item).delivery === 'landed';
+    if (issueTry.outcome === 'fixed' && !isFixedItem(item, goal))
+      return toReverted(issueTry, { isInEarlierPart, pull });
+    // The pull request of that part has its record.
+    return isInEarlierPart ? [] : updateTry(issueTry, item, work);
   });
 }
 
-function updateTry(
+/** A try whose work is taken out. If another pull request has delivered the work, that takes effect only with the merge of this one. */
+function toReverted(
   issueTry: IssueTry,
-  item: ItemJson,
-  { goal, pull, run, tasks }: TriedWork & { readonly goal: GoalJson },
+  { isInEarlierPart, pull }: Pick<TriedWork, 'pull'> & { readonly isInEarlierPart: boolean },
 ): IssueTry {
+  const isDelivered = pull === undefined ? isInEarlierPart : issueTry.pullRequest !== pull.url;
+  return isDelivered ? { ...issueTry, pendingRevert: toRevertIn('') } : { ...issueTry, outcome: 'reverted' };
+}
+
+function updateTry(issueTry: IssueTry, item: ItemJson, { pull, run, tasks }: TriedWork): IssueTry {
   const proposed = { ...issueTry, commits: issueTry.commits.map((id) => findProposedCommit(pull && [pull], id)) };
-  if (issueTry.outcome === 'fixed' && !isFixedItem(item, goal)) return { ...proposed, outcome: 'reverted' };
   // Another clone cannot continue a task that waits for a person, and must not build its issue again without news.
   const wait = findItemWait(item, { run, runId: item.run ?? run?.id ?? '', tasks });
   return wait?.task === undefined ? proposed : { ...proposed, outcome: 'given-up', account: wait.reason };

@@ -120,7 +120,7 @@ async function readDescribedTries(
   const { tries } = toCloneHistory(withTasks, readPlannings(context.project));
   const others = runs.some(revertsInOf) ? (await readCloneHistory(context)).tries : [];
   const reverted = others.filter(({ pendingRevert }) => tasks.some(({ id }) => id === pendingRevert?.by));
-  // A revert of their own work arrives with the same push.
+  // The description decides whether a revert of their own work is still pending after the push.
   return [...reverted, ...tries.flatMap((one) => (one.run ? { ...one, pendingRevert: undefined } : []))];
 }
 

@@ -4,6 +4,7 @@ import { findRecordComments, listOwnComments } from '#integrations/issues/own-co
 import { findTryRecord, formatTryRecord, listRecordedTries } from '#integrations/issues/try-record.ts';
 import { listPullTries } from '#integrations/pull-request/described-tries.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
+import { listProposedTries } from '#integrations/pull-request/proposed-tries.ts';
 import { actor } from '../../../support/forge/issue-resolvers.ts';
 import { SEED } from '../../../support/seed.ts';
 
@@ -26,13 +27,15 @@ test('any question is read back, and cannot leave the record, mention anyone or 
     'GH-1',
     '/issues/1',
     '@eve',
+    '%23',
+    '\u001b',
     '\\',
     '"',
   );
   const questions = fc.array(fc.oneof(words, fc.string({ unit: 'binary' }))).map((all) => all.join(''));
   const holds = (account: string) => {
     const line = formatTryRecord([tryAt(11, { account })], path);
-    expect(line.slice(4, -3)).not.toMatch(/[<>@#\n\u2028]|--|[-/]\d/);
+    expect(line.slice(4, -3)).not.toMatch(/[<>@#\n]|--|[-/]\d|\\u/);
     expect(read(`Above\r\n${line}\r\nBelow`)).toMatchObject([tryAt(11, { account })]);
   };
   fc.assert(fc.property(questions, holds), { seed: SEED });
@@ -111,6 +114,17 @@ test.each([
   expect(listPullTries({ branch, createdAt: 6, url: 'URL', versions }, path)).toMatchObject([
     { source: 'acme/app#11', outcome: 'fixed', pullRequest: 'URL', ...found },
   ]);
+});
+
+test.each([
+  { why: 'the pull request that has the work', pull: { url: 'WORK' }, found: { outcome: 'reverted' } },
+  { why: 'a pull request of its own', pull: {}, found: { pendingRevert: { pullRequest: 'URL' } } },
+])('a revert takes effect with $why', ({ found, pull }) => {
+  const goal = { items: [{ id: 'item-1', source: 'acme/app#1', state: 'reverted', tasks: [] }] };
+  const tries = [tryAt(1, { outcome: 'fixed', pullRequest: 'WORK' })];
+  const proposed = listProposedTries({ goal, pull: { items: ['item-1'], commits: [], ...pull }, tasks: [], tries });
+  const versions = [formatTryRecord(proposed, path)];
+  expect(listPullTries({ branch: '', createdAt: 6, url: 'URL', versions }, path)).toMatchObject([found]);
 });
 
 test('an update of a description keeps the tries of other runs, and drops one that has left the pull request', () => {
