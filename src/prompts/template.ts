@@ -35,7 +35,8 @@ const FIELDS = `Answer with two lists, in which a line is the number before a li
 
 export function templateMessage({ commits, report, request, template }: TemplateBrief): string {
   const numbered = template.split('\n').map((line, at) => `${at + 1}: ${line}`.trimEnd());
-  const facts = Object.entries({ request, commits, report });
+  // The report has zero-width spaces for the forge, which a model would copy as escapes.
+  const facts = Object.entries({ request, commits, report: report.replaceAll('\u200B', '') });
   return [
     INSTRUCTION,
     asBlock('template', numbered.join('\n')),

@@ -8,11 +8,14 @@ import { fromMarkdown } from 'mdast-util-from-markdown';
 import { gfmTableFromMarkdown } from 'mdast-util-gfm-table';
 import { gfmTable } from 'micromark-extension-gfm-table';
 import type { TemplateAnswers } from './port.ts';
-import { replyText } from './text.ts';
+import { BREAK, markdownProse } from './text.ts';
 
 /** The most that all answers add, in UTF-16 code units. With the longest template, it leaves room for the generated part. */
 const MAX_ANSWERS_CHARS = 12_000;
+const MAX_LINE_CHARS = 2_000;
 
+/** The start of a line that a bot would take for a command, such as `/approve`. Code elsewhere stays fit to be copied. */
+const COMMAND = /^[/.!](?=\w)/;
 const EMPTY_BOX = /^([\s>]*(?:[-*+]|\d+[.)])\s+)\[ \]/;
 const LIST_MARKER = /^(?:[-*]|\d{1,2}\.) /;
 
@@ -73,7 +76,7 @@ function listBlocks(node: Nodes): readonly Block[] {
 function escapeAnswer(text: string): string {
   const escapeLine = (line: string): string => {
     const marker = LIST_MARKER.exec(line)?.[0] ?? '';
-    return marker + replyText(line.slice(marker.length));
+    return marker + markdownProse(line.slice(marker.length), MAX_LINE_CHARS).replace(COMMAND, BREAK);
   };
   const lines = text.trim().split(/\r\n?|\n/);
   return lines.map((line) => escapeLine(line.trim())).join('\n');

@@ -13,7 +13,11 @@ const AGENT = String.raw`const fs = require('fs'), { execSync } = require('child
   const run = (text) => execSync(/do: (.*?) end\b/.exec(text)?.[1] ?? 'true');
   fs.appendFileSync(here + '/calls', task + '\n');
   if (process.env.AGENT_NAME === 'divider') console.log('VERDICT ' + review + ': ' + fs.readFileSync(here + '/commits.json'));
-  else if (task === 'all') run(issue('item-101')), console.log('DONE');
+  else if (process.env.AGENT_NAME === 'writer') {
+    const text = /Add item-\d+/.exec(prompt) + ' with https://ann:' + 'secret'.repeat(2) + '@example.test';
+    if (prompt.includes('Silent')) process.exit(1);
+    console.log('VERDICT ' + review + ': ' + JSON.stringify({ answers: [{ line: 1, text }], ticks: [2, 3] }));
+  } else if (task === 'all') run(issue('item-101')), console.log('DONE');
   else if (task === 'plan' && issue('item-101').includes('Together')) {
     const criteria = [...new Set(prompt.match(/(?<=## )item-\d+/g))].map((id) => ({ id, text: id, item: true, coveredBy: ['all'] }));
     console.log(JSON.stringify({ criteria, tasks: [{ id: 'all', prompt: 'Do it.' }] }));
@@ -81,6 +85,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
     ...['', 'do: echo two > rate.txt end', 'do: echo three > rate.txt end'],
     ...['', 'do: echo needs item-104 > item-105 end', '', 'Ask'],
   ]);
+  model.template = '## Why\r\n- [ ] Bug fix\r\n- [ ] I have read it';
   let refusals = 1;
   it.github.intercept = async ({ name, variables }, execute) =>
     name === 'createPullRequest' && variables.input.title === 'Add item-106 (#106)' && refusals-- > 0
@@ -104,6 +109,11 @@ test('each issue is proposed alone unless it needs another, and is then decided 
     '#106 CHANGELOG.md item-106',
   ]);
   expect(model.read(pullOf(106).branch, 'CHANGELOG.md')).toBe('# Changes\n\n- first\n\n- item-106\n  (new)');
+  for (const number of [101, 106]) {
+    const [heading, answer, boxes] = pullOf(number).body.split('\n\n');
+    expect([heading, boxes]).toEqual(['## Why', '- [x] Bug fix\n- [ ] I have read it']);
+    expect(answer).toMatch(new RegExp(`^Add item-${number} with (?!.*secret)`));
+  }
   expect(pullOf(101)).toMatchObject({
     title: 'Add item-101 (#101)',
     body: expect.stringMatching(/#101: .*missing, @\u200Beve.*The tester saw: ran ls.*judged it together/s),
@@ -123,7 +133,9 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   await revert('item-105');
   const { stdout: shown } = await project.run(['runs', 'show', id]);
   expect(shown).toMatch(/\[reverted\] #101.*\[done\] #106.*revert of #106 takes effect when \S+ is merged/s);
+  pullOf(102).body = pullOf(102).body.replace('[ ] I have', '[x] I have');
   await followUp('item-102', 'do: touch more end');
+  expect(pullOf(102).body).toContain('[x] I have read it');
   await followUp('item-107', 'Ten.');
   expect(listOpen()).toEqual([
     '#102 #103 CHANGELOG.md item-102 item-103 more rate.txt',
@@ -249,7 +261,10 @@ test('the next night updates those that conflict, counts the open ones, and take
   );
 
   model.squash(pullOf(103));
+  model.template = '## Silent';
   const { stderr } = await night('--limit', '2');
+  expect(stderr).toContain('the template of the pull request is left blank');
+  expect(pullOf(104).body).toMatch(/^## Silent\n\n<!--.*An earlier change for #104 was rejected in #4\./s);
   expect(stderr).toMatch(/planned again: #104.*1 issue is left for the next night.*#105/s);
   expect(listOpen()).toEqual(['#102 CHANGELOG.md item-102', '#104 CHANGELOG.md item-104']);
   expect(model.mergedTree(pullOf(102))).toBeDefined();
