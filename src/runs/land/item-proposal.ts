@@ -8,7 +8,7 @@ import { type DeliveryRefusal, stopsNights } from '#domain/run/run-result.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
 import type { Delivery, PullChange } from '#views/landing-outcome.ts';
 import { isMergedInto } from '#work/git/place.ts';
-import { writePauseOf } from '../prepare/follow-options.ts';
+import { writePauseOf } from '../record/forge-pace.ts';
 import { fetchPullBranch } from '../result/pull-branch.ts';
 import { describeItemPull } from '../result/result-work.ts';
 import { failedAt, type Noted, type StepOptions, tryHolding } from './landing-steps.ts';

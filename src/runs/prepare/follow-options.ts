@@ -1,8 +1,6 @@
 /** Validates the settings with which a run follows its pull request. */
 
 import { SwarmError } from '#base/errors/errors.ts';
-import { parseDuration } from '#base/values/duration.ts';
-import type { Millis } from '#base/values/ids.ts';
 import { present } from '#base/values/present.ts';
 import type { TaskFile } from '#definitions/task-file/admit.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
@@ -86,21 +84,4 @@ export function checkNoToken(tasks: readonly TaskSpec[]): void {
     const message = `task ${id} gets ${name}, but the agents of a followed pull request must not hold the token of gh; give the task a token with fewer permissions under another name`;
     throw new SwarmError('BAD_INPUT', message);
   }
-}
-
-const DEFAULT_INTERVAL_MS: Millis = 30_000;
-
-/** The pause that GitHub asks for between two writes. It also keeps within its limit of 80 new things a minute. */
-const WRITE_PAUSE_MS: Millis = 1_000;
-
-/** The pause between two writes to GitHub. @throws as `pollIntervalOf` */
-export function writePauseOf(environment: NodeJS.ProcessEnv): Millis {
-  return Math.min(pollIntervalOf(environment), WRITE_PAUSE_MS);
-}
-
-/** The shortest time between two polls. All other waits are multiples of it. @throws SwarmError BAD_INPUT */
-export function pollIntervalOf({ RAFT_MANAGER_POLL_INTERVAL: text }: NodeJS.ProcessEnv): Millis {
-  const ms = text ? parseDuration(text) : DEFAULT_INTERVAL_MS;
-  if (ms !== undefined && ms > 0 && ms <= 3_600_000) return ms;
-  throw new SwarmError('BAD_INPUT', 'RAFT_MANAGER_POLL_INTERVAL: expected a duration of up to 1h, such as 30s or 2m');
 }

@@ -16,10 +16,10 @@ import { type Filter, openFilter } from '#work/checks/held/filter.ts';
 import type { Handover } from '#work/checks/held/known-secrets.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
-import { writePauseOf } from '../prepare/follow-options.ts';
 import { listReadableRuns } from '../read/catalog.ts';
 import { readCloneHistory } from '../read/issue-tries.ts';
 import type { RunContext } from '../record/context.ts';
+import { writePauseOf } from '../record/forge-pace.ts';
 
 export type CommentContext = Pick<RunContext, 'cwd' | 'environment' | 'identity' | 'project' | 'warn'> & {
   readonly signal: AbortSignal;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseTaskFile } from '#definitions/task-file/task-file.ts';
-import { followSettings, pollIntervalOf } from '#runs/prepare/follow-options.ts';
+import { followSettings } from '#runs/prepare/follow-options.ts';
+import { pollIntervalOf } from '#runs/record/forge-pace.ts';
 
 const PLACE = { repository: '/r', root: '/w' };
 
