@@ -59,6 +59,8 @@ export class PullRequestFollower {
   readonly #permissions = new Map<string, { readonly canWrite: boolean; readonly at: Millis }>();
   /** The ids of the failed checks that get no further rerun. */
   readonly #spentChecks = new Set<string>();
+  /** Whether a rerun was requested. Its checks then show as pending. */
+  #hasRerun = false;
   #outdatedReadings = 0;
   /** When the head, and any work on it, was first seen. */
   #since: { readonly commit: string; readonly head: Millis; work?: Millis | undefined } | undefined;
@@ -143,8 +145,9 @@ export class PullRequestFollower {
     const facts = isOver ? seen : { ...seen, rerunning: await this.#rerunFailed(seen) };
     const assessment = assess(facts);
     await this.#record(facts, assessment);
-    if (poller) poller.isBusy = hasWork(assessment.work) || assessment.checks.some(({ state }) => isRunning(state));
-    this.isIdle = isOver || pull.mergeability === 'queued' || !(hasWork(assessment.work) || facts.rerunning.size > 0);
+    const [isDue, isChecking] = [hasWork(assessment.work), assessment.checks.some(({ state }) => isRunning(state))];
+    if (poller) poller.isBusy = isDue || isChecking;
+    this.isIdle = isOver || pull.mergeability === 'queued' || !(isDue || (isChecking && this.#hasRerun));
     if (isOver || !isRoundDue(pull, assessment, this.#ages(pull, assessment)) || !(await this.#isCurrent(pull)))
       return false;
     await this.#repair({ ...facts, journal: ledger.journal }, assessment);
@@ -207,6 +210,7 @@ export class PullRequestFollower {
     const failed = assess(unlimited).work.checks.filter(({ id }) => !this.#spentChecks.has(id));
     const rerunning = new Set(failed.flatMap(({ rerunId }) => rerunId ?? []));
     if (rerunning.size === 0) return rerunning;
+    this.#hasRerun = true;
     await this.#record(facts, assess({ ...facts, rerunning }));
     for (const rerunId of rerunning) {
       if ((await this.#options.forge.rerun(rerunId)) === 'pending') continue;
