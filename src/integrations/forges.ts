@@ -19,6 +19,8 @@ import { type Tool, toolNamed } from './import/tool.ts';
 import type { Opener, PullRequestPlan, TemplateQuestion } from './pull-request/port.ts';
 import { addressesOf, pushRemoteOf } from './pull-request/remotes.ts';
 
+export type { PastPull } from './github/past-pulls.ts';
+
 export type ForgeName = NonNullable<PullRequestPlan['forge']>;
 
 interface Target {
