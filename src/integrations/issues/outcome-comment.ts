@@ -27,8 +27,8 @@ const REFUSALS: Readonly<Record<DeliveryRefusal, readonly [finding: string, next
     'A maintainer must allow the token to create pull requests. The log of the run has the reason.',
   ],
   work: [
-    'the change for this issue could not be pushed.',
-    'Make it by hand, or first allow such a push. The log of the run has the details.',
+    'GitHub did not accept the change for this issue, so it has no pull request.',
+    'Make the change by hand, or first remove the cause, which the log of the run names.',
   ],
 };
 

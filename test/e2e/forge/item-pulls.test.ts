@@ -100,6 +100,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   expect((await project.run(['land', id])).stdout).toContain('pull/4 for #106');
   expect((await project.run(['land', id])).stdout).toContain('no pull request needed a change');
   expect(model.issues.flatMap(({ comments = [], number }) => comments.map(([, body]) => [number, body]))).toEqual([
+    [106, expect.stringContaining('did not accept the change')],
     [107, expect.stringContaining('> How many days?')],
   ]);
   expect(listOpen()).toEqual([
@@ -328,7 +329,7 @@ test('a workflow that the token may not push costs only its item, once', async (
   it.hook(it.bare, 'update', `[ -z "$(git rev-list main..$3 -- .github)" ] || { echo '${refusal}'; exit 1; }`);
   const { stderr, stdout } = await night();
   expect(listOpen(), stdout + stderr).toEqual(['#101 CHANGELOG.md item-101']);
-  expect(JSON.stringify(model.issues[1].comments)).toMatch(/could not be pushed.*workflows/);
+  expect(JSON.stringify(model.issues[1].comments)).toMatch(/did not accept the change.*workflows/);
   project.write('calls', '');
   for (const more of [[], ['--dir', `${project.folder}/fresh`]])
     expect([(await night('--allow-empty', ...more)).exitCode, project.read('calls')]).toEqual([0, '']);
