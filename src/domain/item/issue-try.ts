@@ -30,7 +30,7 @@ export interface IssueTry {
   readonly isHeld?: boolean;
   /** Whether the run waits, and will take the work out if its pull request is closed. */
   readonly takesOutRejected?: boolean;
-  /** Whether a cancel, the budget or a time limit has ended the work, so that the issue has not had its turn. */
+  /** Whether a cancel, the budget, a time limit or a reason to skip the issue has ended the work, so that it has not had its turn. */
   readonly isCutShort?: boolean;
   /** When it started: wall clock in ms. The tries of one run have the same start. */
   readonly startedAt: number;

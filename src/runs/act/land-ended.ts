@@ -5,7 +5,7 @@ import { present } from '#base/values/present.ts';
 import { counted } from '#base/values/text.ts';
 import { wholeGoal } from '#domain/goal/specification.ts';
 import { goalStanding } from '#domain/goal/standing.ts';
-import { hasEnded, type RunJson } from '#domain/run/run.ts';
+import { hasEnded, pullRequestOf, type RunJson } from '#domain/run/run.ts';
 import { readIssueChanges } from '#integrations/issues/changes.ts';
 import { removeIfOnlyLock, runFolderOf } from '#swarm/data-dir/run-folder.ts';
 import { describeReading } from '#views/fixed-issues.ts';
@@ -93,7 +93,10 @@ async function warnOfIssueChanges(run: NamedRun, signal: AbortSignal | undefined
   const items = record.result?.into == null ? record.goal?.items : undefined;
   if (items === undefined) return;
   const goal = wholeGoal((await readPlannedGoal(run)) ?? {});
-  const reading = await readIssueChanges({ goal, items }, { cwd: context.cwd, signal });
+  // The run's own pull request is no reason to warn.
+  const own = present({ pullRequest: record.pulls ? undefined : pullRequestOf(record) });
+  const backlog = { goal, items: items.map((item) => ({ ...own, ...item })) };
+  const reading = await readIssueChanges(backlog, { cwd: context.cwd, signal });
   for (const text of describeReading(reading)) context.warn(text);
 }
 

@@ -11,6 +11,7 @@ import { namesText } from '#views/evidence-text.ts';
 import { findNamedItems, formatItemArgument } from '#views/item-names.ts';
 import { isResultEmpty } from '#views/run-result.ts';
 import { findBacklogKey, listFollowUps } from '../read/later-items.ts';
+import { readerOf } from '../read/run-store.ts';
 import type { FoundTask, Project } from './project.ts';
 import type { NamedRun } from './run.ts';
 
@@ -61,8 +62,7 @@ export async function findItem(project: Project, name: string): Promise<FoundIte
 /** The goal with which a run was started. The record of an ended run lacks its specification, which its tasks have. */
 export async function readPlannedGoal(run: NamedRun): Promise<RunGoal | undefined> {
   const { plannedGoal } = run.record;
-  const task = (await run.tasks()).find(({ isPrompt }) => isPrompt);
-  const specification = task && (await run.task(task.id))?.specification;
+  const specification = await readerOf(run.log, run.record.id).specification();
   return plannedGoal && { ...plannedGoal, ...present({ specification }) };
 }
 

@@ -4,7 +4,7 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { present } from '#base/values/present.ts';
 import type { OpenProposal } from '#integrations/issues/open-proposals.ts';
 import type { PullRequestPlan } from '#integrations/pull-request/port.ts';
-import { isItem, isSection, labelsIn, splitGoal } from '#prompts/issue-text.ts';
+import { type IssueSection, isItem, isSection, labelsIn, splitGoal } from '#prompts/issue-text.ts';
 import { chooseStart } from './fetched-base.ts';
 import type { NamedCommit } from './landing-base.ts';
 import { fetchPullBranch } from './pull-branch.ts';
@@ -50,14 +50,17 @@ export async function fetchExtendedPull(
 }
 
 /**
- * The pull request that a run with this `goal` adds to: the one that has all its issues, if the user has named them.
+ * The pull request that a run with this `goal` adds to: that of an issue which the user has named.
  *
- * @throws SwarmError as `fetchExtendedPull`
+ * @throws SwarmError BAD_INPUT if the goal has other issues too, as a plan can that was made without `pr`; as `fetchExtendedPull`.
  */
 export async function fetchPullOfGoal(place: Place, goal = ''): Promise<ExtendedPull | undefined> {
   const sections = splitGoal(goal).filter(isSection).filter(isItem);
-  if (sections.some((section) => labelsIn(section).length > 0)) return undefined;
-  const numbers = sections.map(({ id }) => Number(id.slice('item-'.length)));
-  const pull = await fetchExtendedPull(place, numbers);
-  return numbers.every((number) => pull?.issues.includes(number)) ? pull : undefined;
+  const numberOf = ({ id }: IssueSection): number => Number(id.slice('item-'.length));
+  const named = sections.filter((section) => labelsIn(section).length === 0).map(numberOf);
+  const pull = await fetchExtendedPull(place, named);
+  if (pull === undefined || sections.every((section) => pull.issues.includes(numberOf(section)))) return pull;
+  const number = named.find((one) => pull.issues.includes(one));
+  const remedy = `make one plan with only --issue ${number}, and another for the rest`;
+  throw new SwarmError('BAD_INPUT', `#${number} adds to ${pull.url}, where the other issues do not belong; ${remedy}`);
 }
