@@ -41,6 +41,16 @@ test('a night with a coder that hangs ends within its time limit, proposes what 
   expect(backlog.project.read('prompt-plan').match(/(?<=## )item-\d+/g)).toEqual(['item-2', 'item-3', 'item-4']);
 }, 180_000);
 
+test('a run without items stops before its time limit, and is resumed without one', async () => {
+  const backlog = new BacklogProject([]);
+  const go = `${backlog.project.folder}/go`;
+  const file = backlog.project.write('tasks.yaml', `tasks: [{ id: a, run: "test -e ${go} || sleep 600" }]`);
+  const { stdout } = await backlog.command('run', file, '--agents', '1', '--time-limit', '20s');
+  expect(stdout).toContain('is interrupted: reached the time limit of 20 s');
+  backlog.project.write('go', '');
+  expect((await backlog.command('runs', 'resume')).exitCode).toBe(0);
+});
+
 test('the next night skips the issues of a waiting run, and skipped items get another try after a squash', async () => {
   const backlog = new BacklogProject(NUMBERS.map((number) => ({ number, title: `Wish ${number}` })));
   const { bare, project, repository } = backlog;

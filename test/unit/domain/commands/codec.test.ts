@@ -86,6 +86,7 @@ const COMMANDS = [
   { kind: 'close-run', runId: 'r', fence: 2 },
   { kind: 'stop-run', runId: 'r', fence: 2 },
   { kind: 'report-run', runId: 'r', fence: 2, reason: 'outage' },
+  { kind: 'report-run', runId: 'r', fence: 2, reason: '', timeReserve: { limit: 4, kept: 1 } },
   { kind: 'settle-checks', runId: 'r', fence: 2, before: { verify: 'a' }, after: { setup: 'b' }, settings: '{}' },
   {
     kind: 'add-usage',

@@ -14,7 +14,7 @@ import { write } from '../../../support/worktree/repository.ts';
 const SPENT = { budget: { ...RUN.budget, exhausted: 'the budget is used up' } };
 const PULL = 'https://github.com/acme/app/pull/1';
 const WAITING = { state: 'needs-review' };
-const PLANNER = { ...TASK, id: 'replan', role: 'planner' };
+const PLANNER = { ...TASK, id: 'replan', role: 'planner', result: { summary: 'No idea.' } };
 const FOLLOW_UP = { settings: '{"itemsOf": "first"}' };
 const reply = (id: string) => `<!-- raft-manager reply to=${id} revision=1 outcome=answered -->\nNo change.`;
 
