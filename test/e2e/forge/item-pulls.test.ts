@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { findTryRecord } from '#integrations/issues/try-record.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import { eventually } from '../../support/process/harness.ts';
 
@@ -134,6 +135,14 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   await revert('item-105');
   const { stdout: shown } = await project.run(['runs', 'show', id]);
   expect(shown).toMatch(/\[reverted\] #101.*\[done\] #106.*revert of #106 takes effect when \S+ is merged/s);
+  const [fixed, seen] = [{ outcome: 'fixed' }, { comments: 0 }];
+  expect(model.pulls.map(({ body }) => findTryRecord(body).issues)).toMatchObject([
+    { 101: { outcome: 'reverted', seen } },
+    { 102: fixed, 103: fixed },
+    { 104: fixed },
+    { 106: { commits: [model.headOf(model.pulls[3])] } },
+    { 106: { isRevert: true } },
+  ]);
   pullOf(102).body = pullOf(102).body.replace('[ ] I have', '[x] I have');
   await followUp('item-102', 'do: touch more end');
   expect(pullOf(102).body).toContain('[x] I have read it');
