@@ -59,7 +59,7 @@ function describeOutcome({ of = '', outcome, refusal }: IssueTry): readonly [fin
     return ['this issue could not be finished.', 'For another try, say what to do differently.'];
   if (outcome === 'needless') {
     const finding =
-      other === undefined ? 'this issue seems to need no change.' : `this issue is a duplicate of ${other}.`;
+      other === undefined ? 'this issue seems to need no change.' : `this issue seems to be a duplicate of ${other}.`;
     return [finding, 'If you agree, close it. If not, say what is missing.'];
   }
   if (other === undefined) return ['this issue needs an answer before work can go on.', 'Please answer below.'];

@@ -31,7 +31,7 @@ function gitHubWith(...issues: MockIssue[]) {
 test.each<[Partial<IssueTry>, RegExp]>([
   [{}, /needs an answer.*\n\n> Red\?\n\nPlease answer below\. .*write access/],
   [{ of: 'item-12', account: '' }, /waits for #12\.\n\nSettle #12 first/],
-  [{ outcome: 'needless', of: 'context-3' }, /is a duplicate of #3\..*close it/s],
+  [{ outcome: 'needless', of: 'context-3' }, /be a duplicate of #3\..*close it/s],
   [{ outcome: 'needless', of: '@eve' }, /seems to need no change\..*close it/s],
   [
     { outcome: 'given-up', account: `item-12 fails. ${'x'.repeat(900)}` },
