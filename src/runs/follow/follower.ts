@@ -61,6 +61,8 @@ export class PullRequestFollower {
   readonly #spentChecks = new Set<string>();
   /** Whether a rerun was requested. Its checks then show as pending. */
   #hasRerun = false;
+  /** What was recorded last. */
+  #facts: PullFacts | undefined;
   #outdatedReadings = 0;
   /** When the head, and any work on it, was first seen. */
   #since: { readonly commit: string; readonly head: Millis; work?: Millis | undefined } | undefined;
@@ -91,13 +93,11 @@ export class PullRequestFollower {
 
   /** Ends a single round for good, as `Rounds.close` says, and brings the status up to date. */
   async closeRounds(): Promise<void> {
-    const { forge, host, ledger } = this.#options;
-    const { journal, status } = ledger;
+    const { ledger } = this.#options;
     await this.#rounds.close();
-    if (ledger.journal === journal || host.signal.aborted) return;
-    const pull = await forge.read();
-    const facts = { ...bareFacts(pull, ledger.journal), writers: await this.#writersAmong(pull) };
-    await ledger.save({ status: { ...observationOf(pull, assess(facts)), reason: status.reason } });
+    if (this.#facts === undefined) return;
+    const seen = observationOf(this.#facts.pull, assess({ ...this.#facts, journal: ledger.journal }));
+    await ledger.save({ status: { ...seen, reason: ledger.status.reason } });
   }
 
   async #onError(error: unknown): Promise<Ending | undefined> {
@@ -155,6 +155,7 @@ export class PullRequestFollower {
   }
 
   #record(facts: PullFacts, assessment: Assessment): Promise<void> {
+    this.#facts = facts;
     const seen = observationOf(facts.pull, assessment);
     const reasons = [seen.reason, this.#rounds.obstacles, stuckText(facts, assessment)];
     const status = { ...seen, reason: reasons.filter((one) => one !== '').join('; ') };
