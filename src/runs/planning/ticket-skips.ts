@@ -110,11 +110,13 @@ async function readDoneTickets(request: Request, digests: readonly string[]): Pr
 
 /**
  * Undefined for a ticket that is planned again. Unlike an issue, it has no comments to wait for, so a failure brings it back. So does
- * a question, if the command has a `goal` that may answer it.
+ * a question, if the command has a `goal` that may answer it. A change that the remote refuses would only be refused again.
  */
 function whySkipped(record: IssueRecord | undefined, goal: string): string | undefined {
   if (record === undefined || record.state === 'ready' || record.state === 'in-planning') return undefined;
-  const { commits, fate, pullRequest, run } = record.issueTry;
+  const { commits, fate, pullRequest, refusal, run } = record.issueTry;
+  if (record.state === 'waits' && refusal === 'work')
+    return `has a change that the remote refuses (to see why: raft-manager runs show ${run?.id})`;
   if (record.state === 'waits' && fate === 'asked' && goal.trim() === '')
     return `${describeStanding(record)} (to see it: raft-manager runs show ${run?.id})`;
   if (record.state === 'waits' && fate === 'rejected') return `was done in ${pullRequest}, which is closed`;

@@ -52,6 +52,15 @@ test("later work updates the same request, and keeps the user's edits despite th
   expect(tipOf(BRANCH)).toBe(head);
 });
 
+test('`branchPrefix` names the source branch, and a run keeps its request when that changes', async () => {
+  const { gitlab, merge, open } = await withGitLab();
+  const run = 'plan-0102-2200-148207';
+  expect(await open({ plan: { ...PLAN, branchPrefix: 'feature/' } }, run)).toEqual(request(1, 'opened'));
+  merge('two');
+  expect(await open({}, run)).toEqual(request(1, 'updated'));
+  expect(gitlab.state.requests).toMatchObject([{ branch: `feature/${run}/to/main` }]);
+});
+
 test("no push sends the user's options for a merge request, and each sends their others", async () => {
   const { git, gitlab, merge, open, repository } = await withGitLab();
   for (const option of ['cleared', '', 'merge_request.create', 'ci.skip', 'mr.auto_merge']) {
