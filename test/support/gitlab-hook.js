@@ -28,7 +28,7 @@ state.lastOptions = raw;
 const messages = [];
 for (const change of readFileSync(0, 'utf8').trim().split('\n')) {
   const [, commit, ref] = change.split(' ');
-  if (!ref.startsWith('refs/heads/raft/') || /^0+$/.test(commit)) continue;
+  if (!/^refs\/heads\/(?:raft|feature)\//.test(ref) || /^0+$/.test(commit)) continue;
   const branch = ref.slice('refs/heads/'.length);
   const find = () => state.requests.find((one) => one.branch === branch && one.isOpen);
   if (count > 0 && state.refusal !== undefined) {

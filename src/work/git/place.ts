@@ -75,6 +75,8 @@ export function isRemoteNameOf(branch: string, name: string): boolean {
  * key hides no pull request. Outside `raft/`, the digits with which `runName` ends an id tell the branch from a person's.
  */
 export const RUN_IN_BRANCH = String.raw`(?:raft/[^/]+|.+-\d{4}-\d{4}-\d{6}(?:-\d+)?)`;
+/** The option of `git rev-list` that leaves out the branches of runs under any `branchPrefix`, by the same digits. */
+export const EXCLUDE_PREFIXED = `--exclude=*${[4, 4, 6].map((count) => `-${'[0-9]'.repeat(count)}`).join('')}*/*`;
 const RESULT_BRANCH = new RegExp(`^${RUN_IN_BRANCH}/result$`);
 const ITEM_BRANCH = new RegExp(`^${RUN_IN_BRANCH}/item/[^/]+$`);
 

@@ -18,7 +18,7 @@ import {
   outermostSkipped,
   withoutChanged,
 } from '../../git/omitted-paths.ts';
-import { commitOf, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
+import { commitOf, EXCLUDE_PREFIXED, gitFolder, gitIn, type RunPlace, type Worktree } from '../../git/place.ts';
 import { loadIndex } from '../../git/temporary-index.ts';
 import { unquote } from '../files/path-scan.ts';
 import { readText, replaceFile } from '../shared-state/store.ts';
@@ -71,7 +71,7 @@ async function unneededPaths(worktree: Worktree, omitted: OmittedPaths): Promise
 async function commitsToVerify(worktree: Worktree): Promise<readonly string[]> {
   const list = async (...selection: readonly string[]): Promise<readonly string[]> =>
     (await gitIn(worktree, ['rev-list', '--ignore-missing', 'HEAD', ...selection, '--'])).stdout.match(/\w+/g) ?? [];
-  const unpushed = ['--not', '--exclude=*/raft/*', '--remotes'];
+  const unpushed = ['--not', '--exclude=*/raft/*', EXCLUDE_PREFIXED, '--remotes'];
   const oldest = (await list('--first-parent', ...unpushed)).at(-1);
   if (oldest === undefined) return [];
   const userHead = (await commitOf(worktree.place, 'HEAD')) ?? `${oldest}^`;

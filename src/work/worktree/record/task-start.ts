@@ -2,7 +2,16 @@
 
 import { basename } from 'node:path';
 import type { BareId } from '#base/values/ids.ts';
-import { gitAt, idOf, isAncestor, mergeBase, type RunPlace, resultTip, type Worktree } from '../../git/place.ts';
+import {
+  gitAt,
+  idOf,
+  isAncestor,
+  isProposalBranch,
+  mergeBase,
+  type RunPlace,
+  resultTip,
+  type Worktree,
+} from '../../git/place.ts';
 import { readRecord } from './record.ts';
 import { findCommitBelow, isCommitOf, isCommitOfRun, isLandingOf, readLog } from './task-commits.ts';
 
@@ -57,7 +66,9 @@ export async function findStart(place: RunPlace, work: TaskCommit): Promise<stri
 async function successorOf(place: RunPlace, commit: string): Promise<string> {
   const args = ['for-each-ref', '--format=%(refname)', `--contains=${commit}`, 'refs/heads', 'refs/remotes'];
   const names = (await gitAt(place, args)).stdout.split('\n');
-  return names.find((name) => name !== '' && !/^refs\/(?:heads|remotes\/[^/]+)\/raft\//.test(name)) ?? 'HEAD';
+  const isOfRun = (name: string): boolean =>
+    /^refs\/(?:heads|remotes\/[^/]+)\/raft\//.test(name) || isProposalBranch(name);
+  return names.find((name) => name !== '' && !isOfRun(name)) ?? 'HEAD';
 }
 
 /**

@@ -1,13 +1,16 @@
 /** Proves with git alone that work has reached a branch of the user. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { gitAt, type RunPlace } from '../../git/place.ts';
+import { EXCLUDE_PREFIXED, gitAt, type RunPlace } from '../../git/place.ts';
 import { MERGE_FILE_EXIT_CODES, withIndexOf } from '../../git/temporary-index.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
 /** Local and remote-tracking branches, except those of runs: a result that was only pushed has not landed. */
-export const USER_BRANCHES = ['--exclude=raft/*', '--branches', '--exclude=*/raft/*', '--remotes'];
+export const USER_BRANCHES = [
+  ...['--exclude=raft/*', EXCLUDE_PREFIXED, '--branches'],
+  ...['--exclude=*/raft/*', EXCLUDE_PREFIXED, '--remotes'],
+];
 
 /** The most paths that select candidate commits. Some of the paths suffice, and the limit keeps the command line short. */
 const MAX_PATHS = 200;

@@ -7,6 +7,7 @@ import { baseRemoteFor, baseRemoteOf, pushRemoteOf } from '#integrations/pull-re
 import { checkWriteAccess, tryPush } from '#integrations/pull-request/trial-push.ts';
 import { fetchBase } from '#runs/result/landing-base.ts';
 import { isProposalBranch } from '#work/git/place.ts';
+import { hasLanded } from '#work/worktree/result/landed.ts';
 import { TASK } from '../../../support/domain/ended-task.ts';
 import { BAD_GATEWAY, GitHub, rejected } from '../../../support/github.ts';
 import { finish, read, startedRun, type TestRepository } from '../../../support/worktree/repository.ts';
@@ -94,10 +95,14 @@ test('the result goes to the remote that git would push to, and the base stays i
 
 test('`branchPrefix` names the branch, and a run keeps its pull request when that changes', async () => {
   const { gh, open, repository, work } = await withRemote();
-  const place = { ...repository.place, run: 'plan-0102-2200-148207', head: repository.git('rev-parse', 'main') };
+  await merge(repository, 'one');
+  const head = repository.git('rev-parse', 'raft/r1/result');
+  const place = { ...repository.place, run: 'plan-0102-2200-148207', head };
   for (const branchPrefix of ['feature/bot-', undefined])
     await openPullRequest(gh, { ...work, place, plan: { ...work.plan, branchPrefix } });
   expect(open.map(({ headRefName }) => headRefName)).toEqual(['feature/bot-plan-0102-2200-148207/result']);
+  repository.git('fetch', '--quiet', 'origin');
+  expect(await hasLanded(place, head), 'a result that was only pushed').toBe(false);
   const ours = ['raft/r1/result', 'a/b/plan-0102-2200-148207-2/item/item-7', 'x-plan-0102-2200-148207/result'];
   const theirs = ['feature/search/result', 'feature/cart/item/price', 'a/plan-0102-2200-148207/task/result'];
   expect([...ours, ...theirs].filter(isProposalBranch)).toEqual(ours);
