@@ -157,6 +157,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
 
 test('a night whose planner only asks comments once it may, and is not taken for an answer', async () => {
   const { model, night, project } = await nights(['Ask']);
+  model.issues[0].by = 'me';
   const texts = () => model.issues[0].comments?.map(([, body]) => body) ?? [];
   await night('--no-comment');
   expect(texts()).toEqual([]);
