@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { findTryRecord } from '#integrations/issues/try-record.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
@@ -159,8 +162,15 @@ test('a night whose planner only asks comments once it may, and is not taken for
   const { model, night, project } = await nights(['Ask']);
   model.issues[0].by = 'me';
   const texts = () => model.issues[0].comments?.map(([, body]) => body) ?? [];
-  await night('--no-comment');
+  const heard: string[] = [];
+  await using webhook = createServer(async (request, response) => {
+    heard.push(await readText(request));
+    response.end();
+  });
+  await once(webhook.listen(0, '127.0.0.1'), 'listening');
+  await night('--no-comment', '--notify', `http://127.0.0.1:${webhook.address().port}`);
   expect(texts()).toEqual([]);
+  expect(heard).toEqual([expect.stringMatching(/no run was started.*#101 asks: How many days\?.*\/issues\/101/)]);
   model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
   const refused = await night('--allow-empty');
   expect([refused.exitCode, refused.stderr]).toEqual([0, expect.stringMatching(/comment on #101: .*issues: write/)]);
@@ -174,6 +184,14 @@ test('a night whose planner only asks comments once it may, and is not taken for
   await night();
   expect(project.read('calls')).toBe('plan\nplan\n');
   expect(texts()).toEqual([expect.not.stringContaining(question), 'Good question.']);
+});
+
+test('--no-comment holds for a run and its later landing', async () => {
+  const { it, listOpen, model, night, project } = await nights(['', 'Ask']);
+  await night('--no-comment');
+  const [{ id }] = await it.runs();
+  await project.run(['land', id]);
+  expect([listOpen().length, model.issues[1].comments]).toEqual([1, undefined]);
 });
 
 test('an item is proposed with what its division says it needs, without a failing trial', async () => {
