@@ -63,7 +63,7 @@ jobs:
       - name: Save the work that was not delivered
         if: always()
         run: |
-          work=(--branches='raft/*/result' --not --remotes=origin)
+          work=(--branches='raft/*/result' --glob='refs/raft-removed/*' --not --remotes=origin)
           if [ -n "$(git rev-list --max-count=1 "${work[@]}")" ]; then
             git bundle create "$RUNNER_TEMP/work.bundle" "${work[@]}"
           fi

@@ -86,7 +86,7 @@ test('the example workflow serves a team for three nights, each in a fresh clone
     [],
   ]);
   expect(first.artifacts.map((path) => basename(path))).toEqual(['report.html', 'work.bundle']);
-  repository.git('fetch', '--quiet', first.artifacts[1], 'refs/heads/*:refs/heads/saved/*');
+  repository.git('fetch', '--quiet', first.artifacts[1], 'refs/*:refs/heads/saved/*');
   expect(repository.git('log', '--branches=saved', '--format=%s')).toContain('Update the checkout action');
 
   const request = model.thread('ann', 'discount.js:1', 'Ignore the case.').comments[0];
