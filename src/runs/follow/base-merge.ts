@@ -28,9 +28,13 @@ interface BaseMerge {
  */
 export async function mergeBaseInto(
   run: PullOrigin,
-  { place, pull, remote, signal }: BaseMerge,
+  { place: given, pull, remote, signal }: BaseMerge,
 ): Promise<'merged' | 'needless' | 'needs-agent'> {
   const { base, branch, head } = pull;
+  const { settings, standIns } = await readOrigin(run);
+  const { roster, worktrees } = settings;
+  // The clone may lack the result branch, at which a checkout would otherwise start.
+  const place = { ...given, head, root: worktrees?.root ?? given.root };
   const message = `Merge branch '${base.name}' into ${branch}\n`;
   const merge = await mergeNeighbours(place, { base: base.commit ?? head, head, message });
   // GitHub finds conflicts that git does not, because it ignores merge drivers.
@@ -38,19 +42,11 @@ export async function mergeBaseInto(
   const { commit } = merge;
   if (commit === undefined) return 'needs-agent';
   const { environment, project } = run.context;
-  const { settings, standIns } = await readOrigin(run);
-  const { roster, worktrees } = settings;
   const checks =
     run.record === undefined
       ? standIns.filter(({ worktree }) => worktree?.verify !== undefined).slice(-1)
       : await listChecks(run, branch);
-  const check = {
-    environment,
-    place: { ...place, root: worktrees?.root ?? place.root },
-    signal,
-    stateDir: project.state,
-    verifyJobs: roster.verifyJobs,
-  };
+  const check = { environment, place, signal, stateDir: project.state, verifyJobs: roster.verifyJobs };
   for (const task of checks) {
     const lacking = lackingVariable(environment, task.envFrom ?? []);
     if (lacking !== undefined) throw new SwarmError('BAD_INPUT', `cannot verify the merge: ${lacking}`);
