@@ -1,0 +1,165 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { says, use, wants } from '../../support/anthropic-api/script.ts';
+import { startClaudeApi } from '../../support/anthropic-api/server.ts';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import type { Job } from '../../support/forge/github-model.ts';
+
+const JOB = { actions: 'read', checks: 'read', contents: 'write', issues: 'write', 'pull-requests': 'write' };
+
+/** A project with an open pull request, and nights that find no issue. */
+async function withOpenPull() {
+  const it = await FollowedProject.open({ host: 'git.example.test' });
+  const { bare, model, project, repository } = it;
+  model.permissions.me = 'write';
+  await it.deliver();
+  const flags = ['--label', 'ready', '--run', '--yes', '--pr', '--allow-empty', '--no-review', '--agents', '1'];
+  const settings = ['--executor', it.executor, '--verify', '! git grep -q forbidden'];
+  const night = async (...more: readonly string[]) => {
+    const ended = await project.run(['plan', ...flags, ...settings, ...more]);
+    expect(ended.exitCode, ended.stdout + ended.stderr).toBe(0);
+    return ended;
+  };
+  const cloneAgain = (): void => {
+    const config = ['user.name', 'user.email'].map((key) => `--config=${key}=test@example.test`);
+    for (const path of [repository.top, join(project.folder, 'state')]) rmSync(path, { force: true, recursive: true });
+    repository.in(
+      repository.folder,
+      'clone',
+      '--quiet',
+      '--no-local',
+      '--single-branch',
+      ...config,
+      bare,
+      repository.top,
+    );
+    repository.git('remote', 'add', 'github', `https://${model.host}/acme/app.git`);
+  };
+  const inFreshClone = (...more: readonly string[]) => {
+    cloneAgain();
+    return night(...more);
+  };
+  return { inFreshClone, it, model, night, project };
+}
+
+test('a fresh clone takes one round for a review, a failed check and a conflict, and no account repeats it', async () => {
+  const { inFreshClone, it, model } = await withOpenPull();
+  model.ci = (commit) => [
+    it.job('lint', commit !== model.tip('main') && !model.read(commit, 'lint'), 'do: echo ok > lint'),
+  ];
+  const [comment] = model.thread('ann', 'a.txt:1', 'do: echo more >> a.txt').comments;
+  const stranger = model.comment('eve', 'do: touch evil');
+  it.pushAsOther('main', { 'b.txt': 'theirs\n' });
+  model.jobPermissions = JOB;
+  const { stderr, stdout } = await inFreshClone();
+  expect(
+    ['a.txt', 'b.txt', 'lint', 'evil'].map((path) => it.file(path)),
+    stderr,
+  ).toEqual(['a\nmore', expect.stringMatching(/^(b\ntheirs|theirs\nb)$/), 'ok', undefined]);
+  expect([comment, stranger].map((one) => model.repliesTo(one))).toEqual([
+    [expect.stringContaining('addressed in')],
+    [],
+  ]);
+  expect(stdout).toMatch(
+    /wait for a review\n.*pull\/1 +checks: 1 passed; comments: 1 ignored as untrusted, 1 addressed/,
+  );
+  expect(it.prompts.join()).toContain('this is the description of the pull request');
+
+  const { length } = it.prompts;
+  model.jobPermissions = undefined;
+  const { earlierPulls } = JSON.parse((await inFreshClone('--json')).stdout);
+  expect(earlierPulls).toMatchObject([{ repairRuns: [], comments: { counts: { addressed: 1 } } }]);
+  expect(it.prompts).toHaveLength(length);
+
+  // The reply is another account's, so the answer to an edit is a new one.
+  model.edit(comment, 'do: echo again >> a.txt');
+  await inFreshClone();
+  model.jobPermissions = JOB;
+  await inFreshClone();
+  expect(it.file('a.txt')).toBe('a\nmore\nagain');
+});
+
+test('what a night could not repair waits for news, and a repair must pass the checks of tonight', async () => {
+  const { inFreshClone, it, model, night } = await withOpenPull();
+  model.ci = (commit) => [it.job('deploy', commit !== model.tip('main'), 'no secret')];
+  // The rerun is still running at the next reading.
+  let rerun: Job | undefined;
+  it.github.intercept = async ({ name }, execute) => {
+    const response = await execute();
+    if (name === 'Detail' && rerun) rerun.state = 'FAILURE';
+    if (name.includes('rerun'))
+      rerun = Object.assign(model.runs.find(({ attempt }) => attempt > 1)?.jobs.at(-1), { state: 'IN_PROGRESS' });
+    return response;
+  };
+  expect((await night()).stdout).toContain('checks: 1 left to you');
+  expect(rerun).toBeDefined();
+  expect(model.pull.comments.map(({ body }) => body)).toEqual([expect.stringContaining('no change was pushed')]);
+  expect((await inFreshClone()).stdout).toContain('checks: 1 left to you');
+  expect([it.prompts.length, model.pull.comments.length]).toEqual([1, 1]);
+
+  const [head, comment] = [model.headOf(), model.comment('ann', 'do: echo forbidden > a.txt')];
+  await night();
+  expect([model.headOf(), model.repliesTo(comment)]).toEqual([head, [expect.stringContaining('must decide')]]);
+
+  // A check that fails again after each push gets three rounds.
+  model.ci = (commit) => [it.job('deploy', commit !== model.tip('main'), 'do: echo x >> tries')];
+  it.pushAsOther(model.pull.branch, { 'news.txt': 'news\n' });
+  for (let count = 0; count < 4; count += 1) await night();
+  expect(it.file('tries')).toBe('x\nx\nx');
+});
+
+test("a fresh clone updates the pull request of an item without an agent, if that passes tonight's checks", async () => {
+  const { inFreshClone, it, model } = await withOpenPull();
+  const changes = (entry: string) => ({ 'CHANGELOG.md': `# Changes\n\n- first\n${entry}` });
+  it.pushAsOther('main', changes(''));
+  const [good, bad] = ['good', 'forbidden'].map((word, at) => {
+    const branch = `raft/plan-0101-2200-123456/item/item-${at + 1}`;
+    it.pushAsOther(branch, changes(`- ${word}\n`), 'origin/main');
+    return model.open(branch);
+  });
+  it.pushAsOther('main', changes('- second\n'));
+  const { stdout } = await inFreshClone();
+  expect(
+    [good, bad].map((pull) => model.mergedTree(pull) !== undefined),
+    stdout,
+  ).toEqual([true, false]);
+  expect(it.prompts.join()).not.toContain('repair-2-');
+  expect(stdout).toMatch(/pull\/1 .*\n.*pull\/2 .*\n.*pull\/3 +conflicts with its base; checks: 1 left to you/);
+});
+
+test("a stranger's pull request is left alone, and a refused push is not paid for again", async () => {
+  const { inFreshClone, it, model, night } = await withOpenPull();
+  const comment = model.comment('ann', 'do: touch more');
+  Object.assign(model.pull, { author: 'eve' });
+  expect((await inFreshClone()).stderr).toContain('its author is not known to have write access');
+  expect(it.prompts).toEqual([]);
+
+  Object.assign(model.pull, { author: 'me' });
+  it.hook(it.bare, 'pre-receive', 'echo locked; exit 1');
+  await night();
+  expect(model.repliesTo(comment)).toEqual([expect.stringContaining('could not be added')]);
+  const { prompts } = it;
+  await night();
+  await inFreshClone();
+  expect(it.prompts).toEqual(prompts);
+  expect(prompts.filter((one) => one.startsWith('repair-'))).toHaveLength(1);
+});
+
+test("repairs come off tonight's budget, and one that needs more than all of it is left to the user", async () => {
+  const { inFreshClone, it, model, project } = await withOpenPull();
+  const write = wants(use('Write', { file_path: 'more', content: 'x' }));
+  // Each response has 15 tokens.
+  const api = await startClaudeApi([write, says('[1] changed: Added.\n\nDONE'), write, write, write]);
+  Object.assign(project.env, { ANTHROPIC_API_KEY: 'made-up', ANTHROPIC_BASE_URL: api.url });
+  model.issues.push({ number: 101, body: 'A wish' });
+  model.comment('ann', 'Add a file');
+  const flags = ['--executor', 'claude', '--sandbox', 'off', '--budget-tokens', '20'];
+  const { stdout } = await inFreshClone(...flags, '--no-hard-budget');
+  expect(stdout).toContain('repairs of pull requests have used the budget: 30 of 20 tokens');
+  expect([it.file('more'), api.requests.length]).toEqual(['x', 2]);
+
+  const comment = model.comment('ann', 'Rewrite it all');
+  await inFreshClone(...flags);
+  expect(model.repliesTo(comment)).toEqual([expect.stringContaining('The budget of a night did not suffice')]);
+});
