@@ -96,15 +96,18 @@ export interface RevertScope {
   readonly staying: readonly string[];
   /** The tasks that depend on the task, or the later follow-ups of the items, with full ids. */
   readonly dependents: readonly Pick<TaskJson, 'id' | 'state'>[];
+  /** Whether the run has only added to the pull request of an earlier night, whose own work on the items stays. */
+  readonly isAddition?: boolean;
 }
 
 /** `all` are the items of the backlog, if there is one. */
 export function describeRevert(scope: RevertScope, destination: TaskDestination, all: NamedItems): readonly string[] {
-  const { commits, dependents, leaving, staying, task } = scope;
+  const { commits, dependents, isAddition, leaving, staying, task } = scope;
   const items = names(leaving, all);
   const subject = task === undefined ? items : `task ${task}${items && `, and with it ${items}`}`;
   const listed = dependents.map(({ id, state }) => `${id} (${state})`).join(', ');
   const issues = all.flatMap(({ id, source }) => (source !== undefined && leaving.includes(id) ? id : []));
+  const effect = isAddition ? 'It keeps the work of earlier nights on' : 'Its merge then no longer closes';
   const isInOpenPull = issues.length > 0 && destination.pulls.some(({ kind }) => kind === 'pushes');
   return [
     `This reverts ${subject} (${counted(commits, 'commit')}), through the merge queue.`,
@@ -114,7 +117,7 @@ export function describeRevert(scope: RevertScope, destination: TaskDestination,
         ? `The work of these follow-ups stays, unless you revert each first with "raft-manager task revert": ${listed}.`
         : `These tasks depend on it and are not reverted: ${listed}.`),
     ...describeDestination(destination),
-    isInOpenPull && `Its merge then no longer closes ${names(issues, all)}.`,
+    isInOpenPull && `${effect} ${names(issues, all)}.`,
   ].filter((sentence) => sentence !== false);
 }
 

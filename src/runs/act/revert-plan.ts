@@ -97,12 +97,19 @@ export async function planRevert(project: Project, name: string, runName?: strin
   const newRun = await prepareRun(context, revert, run);
   const items = origin.record?.goal?.items ?? [];
   const { reverted, ...scope } = findRevertedItems(target, items);
+  const isAddition = isAdditionToPull(context, origin.record);
   const destination = await findDestination(context, { run, newRun, items: scope.leaving, reverted });
   return {
     ...{ reverts: target.id, name: target.name, dependents, spec: revert, run, destination, ...present({ newRun }) },
-    effects: describeRevert({ ...scope, commits: found.commits.length, dependents }, destination, items),
+    effects: describeRevert({ ...scope, commits: found.commits.length, dependents, isAddition }, destination, items),
     warnings: listWarnings(target, items),
   };
+}
+
+/** Whether `run` has added to the open pull request of another night, as `plan --issue` does. */
+function isAdditionToPull({ project }: RunContext, run: RunJson | undefined): boolean {
+  const { continues, pullRequest } = (run && settingsOf(project, run).worktrees) ?? {};
+  return pullRequest?.branch !== undefined && continues?.length === 0;
 }
 
 /** Plans the new run for the revert `spec` if `run` has ended. A stopped run must not get the task unless it can be resumed here. */

@@ -80,6 +80,8 @@ test.each([
   expect(stdout).toContain(`/pull/${pullOf(101).number}`);
   expect(listOpen().sort()).toEqual(open);
   expect(model.git('rev-parse', `${model.headOf(pullOf(101))}^`)).toBe(before);
+  expect((await project.run(['task', 'revert', 'item-101', ...state])).stderr).toContain('keeps the work of earlier');
+  expect(listOpen().sort()).toEqual(open.map((line) => line.replace(' more', '')));
 });
 
 test('a saved plan that mixes such an issue with another is refused before any coder is paid', async () => {

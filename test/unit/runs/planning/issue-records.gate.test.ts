@@ -21,6 +21,7 @@ const reply = (id: string) => `<!-- raft-manager reply to=${id} revision=1 outco
 test.each([
   { why: '--issue', end: ENDS.failed, request: { named: [1] }, isTaken: true },
   { why: 'an answer in the goal', end: ENDS.asked, request: { goal: 'item-1: blue' }, isTaken: true },
+  { why: 'a reopening while its pull request is open', end: ENDS.fixed, meanwhile: (it) => it.reopen(1) },
   { why: 'a goal that names a fixed one', end: ENDS.fixed, request: { goal: 'Like #1' } },
   { why: 'no budget to plan a repair', end: ENDS.failed, run: SPENT, isTaken: true },
   { why: 'a budget that ended later', end: ENDS.failed, run: SPENT, meanwhile: (it) => it.runs[0].tasks.push(PLANNER) },
