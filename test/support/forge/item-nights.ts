@@ -13,7 +13,11 @@ const AGENT = String.raw`const fs = require('fs'), { execSync } = require('child
   const run = (text) => execSync(/do: (.*?) end\b/.exec(text)?.[1] ?? 'true');
   fs.appendFileSync(here + '/calls', task + '\n');
   if (process.env.AGENT_NAME === 'divider') console.log('VERDICT ' + review + ': ' + fs.readFileSync(here + '/commits.json'));
-  else if (task === 'all') run(issue('item-101')), console.log('DONE');
+  else if (process.env.AGENT_NAME === 'writer') {
+    const text = /Add item-\d+/.exec(prompt) + ' with https://ann:' + 'secret'.repeat(2) + '@example.test';
+    if (prompt.includes('Silent')) process.exit(1);
+    console.log('VERDICT ' + review + ': ' + JSON.stringify({ answers: [{ line: 1, text }], ticks: [2, 3] }));
+  } else if (task === 'all') run(issue('item-101')), console.log('DONE');
   else if (task === 'plan' && issue('item-101').includes('Together')) {
     const criteria = [...new Set(prompt.match(/(?<=## )item-\d+/g))].map((id) => ({ id, text: id, item: true, coveredBy: ['all'] }));
     console.log(JSON.stringify({ criteria, tasks: [{ id: 'all', prompt: 'Do it.' }] }));
