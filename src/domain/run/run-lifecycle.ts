@@ -34,8 +34,7 @@ export function startRun(change: Change, command: CommandOf<'start-run'>): TaskR
   if (error !== undefined) return refuse('BAD_INPUT', error);
   const created = known ?? createRun(change, command);
   if ('ok' in created) return created;
-  const { paused: _resumed, renewedAt: _ofFormerHost, reserve, ...rest } = created;
-  const run = reserve === undefined || reserve.unit === 'timeMs' ? rest : { ...rest, reserve };
+  const { paused: _resumed, renewedAt: _ofFormerHost, ...run } = withoutTimeReserve(created);
   const budget = limitsAfter(run.budget, command);
   const { paused } = command;
   const plan = { ...present({ attachments: run.plan.attachments, planning: run.plan.planning }), ...command.plan };
@@ -301,4 +300,10 @@ function forgetRun(change: Change, runId: string): void {
   state.runs.delete(runId);
   hash.value(runId);
   events.push({ type: 'run', runId, change: 'deleted' });
+}
+
+/** A time limit ends with the host that had it. Any other record stays as it is, because the order of its keys enters the state hash. */
+function withoutTimeReserve(run: RunRecord): RunRecord {
+  const { reserve, ...rest } = run;
+  return reserve?.unit === 'timeMs' ? rest : run;
 }
