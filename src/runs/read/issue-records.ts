@@ -105,9 +105,9 @@ async function readPulls(read: SelectedIssues, { tries, branches, pulls: own }: 
     read.selected.map(({ number }) => number),
     read,
   );
-  const unknown = [...listed.keys()].filter((url) => !own.has(url));
+  // Those of this clone are read too, because a run may have added to the pull request of another clone.
   const known = ofSelected(tries, read).flatMap(listPullUrls);
-  const pulls = new Map(await readPastPulls([...unknown, ...known], read));
+  const pulls = new Map(await readPastPulls([...listed.keys(), ...known], read));
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
   const described = [...pulls].flatMap(([url, { body, tries: told }]) => {

@@ -15,7 +15,7 @@ import { readOrigins } from './later-reverts.ts';
 
 export interface CloneHistory {
   readonly tries: readonly IssueTry[];
-  /** The URLs of the pull requests of the runs, and whether a follower has found that each has landed. */
+  /** The URLs of the pull requests of the runs that have tries, and whether a follower has found that each has landed. */
   readonly pulls: ReadonlyMap<string, boolean>;
   /** The result branches of the runs. */
   readonly branches: ReadonlySet<string>;
@@ -69,10 +69,12 @@ export function toCloneHistory(
   const waiting = plannings.filter(
     ({ at, marks, pid }) => pid !== undefined && !tries.some((one) => one.startedAt >= at && one.source in marks),
   );
+  const trying = new Set(tries.map(({ run }) => run?.id));
+  const urls = records.filter(({ id }) => trying.has(id)).flatMap(listPullRequests);
   const merged = new Set(records.flatMap(({ follow }) => (follow?.state === 'merged' ? follow.url : [])));
   return {
     tries: [...tries, ...plannings.flatMap(listPlannerTries)],
-    pulls: new Map(records.flatMap(listPullRequests).map((url) => [url, merged.has(url)])),
+    pulls: new Map(urls.map((url) => [url, merged.has(url)])),
     branches: new Set(records.map(({ id }) => resultBranch(id))),
     elsewhere: new Set(records.flatMap((run) => (hasLandedElsewhere(run) ? run.id : []))),
     planners: new Map(waiting.flatMap(({ marks, pid = 0 }) => Object.keys(marks).map((source) => [source, pid]))),
