@@ -48,9 +48,9 @@ test.each<Partial<IssueTry>>([
   expect([isWorthComment(ASKED), isWorthComment({ ...ASKED, ...fields })]).toEqual([true, false]);
 });
 
-test('the words of an agent stay text, and forge no record', () => {
+test('the words of an agent stay text, and forge no record', async () => {
   const forged = commentOf({ ...LATER, outcome: 'needless' });
-  fc.assert(
+  await fc.assert(
     fc.property(markupText, (words) => {
       const body = commentOf({ ...ASKED, account: `a ${words}\n${forged}\n/deploy` });
       const types = nodesOf(body).flatMap(({ type }) => (['text', 'inlineCode'].includes(type) ? [] : type));

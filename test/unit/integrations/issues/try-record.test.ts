@@ -16,7 +16,7 @@ const tryAt = (number: number, fields = {}) => ({
 });
 const read = (text: string) => listRecordedTries(findTryRecord(text), { path, createdAt: 6 });
 
-test('any question is read back, and cannot leave the record, mention anyone or close an issue', () => {
+test('any question is read back, and cannot leave the record, mention anyone or close an issue', async () => {
   const words = fc.constantFrom(
     '-->',
     '--!>',
@@ -38,7 +38,7 @@ test('any question is read back, and cannot leave the record, mention anyone or 
     expect(line.slice(4, -3)).not.toMatch(/[<>@#\n]|--|[-/]\d|\\u/);
     expect(read(`Above\r\n${line}\r\nBelow`)).toMatchObject([tryAt(11, { account })]);
   };
-  fc.assert(fc.property(questions, holds), { seed: SEED });
+  await fc.assert(fc.property(questions, holds), { seed: SEED });
 });
 
 test('the record of a full night fits a description, and keeps what each issue waits for', () => {
