@@ -34,6 +34,8 @@ jobs:
         with:
           node-version: 26
 
+      # Add the steps that your project's tests need here, such as actions/setup-python.
+
       - name: Install raft-manager, Claude Code and the sandbox
         env:
           TARBALL_URL: ${{ vars.RAFT_MANAGER_TARBALL }}
