@@ -16,19 +16,22 @@ const ISSUE_ID = /^(?:item|context)-(\d+)$/;
 /** Only such a comment is news, so no other makes a night take the issue. */
 const WHO_COUNTS = 'The next run takes this issue again once someone with write access has commented.';
 
-/** What a comment says about a change that was refused, and what to do. The log of the run has the words of the remote. */
+/**
+ * What a comment says about a change that was refused, and what to do. The log of the run has the words of the remote.
+ * The comment stays after a later delivery, so it must still be true then.
+ */
 const REFUSALS: Readonly<Record<DeliveryRefusal, readonly [finding: string, nextStep: string]>> = {
   push: [
-    'a change for this issue is finished, but its push was refused, so no new work starts.',
-    'A maintainer must allow the push, or set `branchPrefix` to a name that the rules for branches accept. The log of the run has the reason.',
+    'a change for this issue is finished, but its push was refused.',
+    'Work goes on once a maintainer has allowed the push, or has set `branchPrefix` to a name that the rules for branches accept. The log of the run has the reason.',
   ],
   request: [
-    'a change for this issue is finished and pushed, but GitHub refused to open its pull request, so no new work starts.',
-    'A maintainer must allow the token to create pull requests. The log of the run has the reason.',
+    'a change for this issue is finished and pushed, but GitHub refused to open its pull request.',
+    'Work goes on once a maintainer has allowed the token to create pull requests. The log of the run has the reason.',
   ],
   work: [
-    'GitHub did not accept the change for this issue, so it has no pull request.',
-    'Make the change by hand, or first remove the cause, which the log of the run names.',
+    'GitHub did not accept the change for this issue.',
+    'Unless a pull request has followed, make the change by hand, or first remove the cause, which the log of the run names.',
   ],
 };
 
