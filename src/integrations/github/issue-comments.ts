@@ -11,7 +11,7 @@ import { fetchIssues, type Issue } from '../import/github-issues.ts';
 import { queryRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { formatOutcomeComment } from '../issues/outcome-comment.ts';
-import { findRecordComments, listOwnComments } from '../issues/own-comments.ts';
+import { findRecordComments, listOwnComments, type RecordTrust } from '../issues/own-comments.ts';
 import { findTryRecord, listRecordedTries } from '../issues/try-record.ts';
 import { graphqlArguments } from './graphql.ts';
 import { REPLY } from './queries.ts';
@@ -66,7 +66,7 @@ export async function* commentOnIssues(
 }
 
 /** What an issue lacks of a try. Undefined if our last comment records that try, or a later one. */
-function planWrite(issueTry: IssueTry, issue: Issue, place: Parameters<typeof listOwnComments>[1]): Write | undefined {
+function planWrite(issueTry: IssueTry, issue: Issue, place: RecordTrust): Write | undefined {
   const { number } = issue;
   const body = formatOutcomeComment(issueTry, place.path);
   const added = { kind: 'added', id: issue.id ?? '', number, body } as const;
@@ -80,8 +80,8 @@ function planWrite(issueTry: IssueTry, issue: Issue, place: Parameters<typeof li
   if (isSame && told.startedAt === issueTry.startedAt) return undefined;
   if (!isSame || !comment.viewerDidAuthor || !comment.id) return added;
   // Without the newer reading of the issue, a fresh clone would take the same news for new every night.
-  const earlier = findTryRecord(comment.body)?.line ?? '';
-  return { kind: 'edited', id: comment.id, number, body: comment.body.replace(earlier, () => record.line) };
+  const text = comment.body.replace(findTryRecord(comment.body)?.line ?? '', '').trim();
+  return { kind: 'edited', id: comment.id, number, body: `${record.line}\n\n${text}` };
 }
 
 /** Whether the user can push to the repository. GitHub reports no permission for an app, so that one just tries. */

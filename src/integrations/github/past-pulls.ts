@@ -20,6 +20,8 @@ import { COMMENTS, REVIEWS, THREAD_COMMENTS } from './queries.ts';
 export interface PastPull extends PastPullFacts {
   /** Whether the user, a person with write access or an app with a branch in the repository has opened it. */
   readonly isTrusted: boolean;
+  /** The login of its author, if that is a trusted app. */
+  readonly app?: string;
   /** Its description, and what it says about issues. Both are empty unless it is trusted. */
   readonly body: string;
   readonly tries: readonly IssueTry[];
@@ -109,13 +111,16 @@ function toPastPull(
   access: Access,
 ): PastPull {
   const { permissions, repository } = access;
-  const { baseRef, body, earlier = [], headRefName, state, url } = pull;
+  const { author, baseRef, body, earlier = [], headRefName, state, url } = pull;
   const createdAt = Date.parse(pull.createdAt ?? '') || 0;
   const described = { url, createdAt, branch: headRefName ?? '', versions: [body, ...earlier] };
   const comments = listShown(pull).filter((comment) => permissions.canWrite(toAuthored(comment)));
   return {
     ...{ state, createdAt, isTrusted: false, body: '', tries: [] },
-    ...(isTrusted(pull, access) && { isTrusted: true, body, tries: listPullTries(described, repository.path) }),
+    ...(isTrusted(pull, access) && {
+      ...{ isTrusted: true, body, tries: listPullTries(described, repository.path) },
+      ...(author?.__typename === 'Bot' && { app: author.login }),
+    }),
     baseTip: baseRef?.target?.oid,
     comments: comments.map((one) => ({
       ...{ id: one.id, author: one.author.login, at: Date.parse(one.revision), hasReply: one.reply !== undefined },

@@ -28,6 +28,7 @@ const relationSchema = z.object({
 
 const commentSchema = z.object({
   id: z.string().nullish(),
+  editor: actorSchema.optional(),
   body: z.string(),
   viewerDidAuthor: z.boolean(),
   author: actorSchema,
@@ -83,7 +84,7 @@ const FIELDS = {
   blockedBy: `blockedBy${RELATIONS}`,
   closedByPullRequestsReferences: `closedByPullRequestsReferences(first: ${PAGE_SIZE}) { nodes { number state } }`,
   reopened: 'timelineItems(last: 1, itemTypes: [REOPENED_EVENT]) { nodes { ... on ReopenedEvent { createdAt } } }',
-  comments: `comments(last: ${PAGE_SIZE}) { nodes { id body createdAt lastEditedAt isMinimized viewerDidAuthor author ${ACTOR} } }`,
+  comments: `comments(last: ${PAGE_SIZE}) { nodes { id body createdAt lastEditedAt isMinimized viewerDidAuthor author ${ACTOR} editor ${ACTOR} } }`,
   labels: `labels(first: ${PAGE_SIZE}) { nodes { name } }`,
   assignees: 'assignees(first: 10) { nodes { login isViewer } }',
   parent: `parent ${RELATION}`,

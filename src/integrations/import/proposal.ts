@@ -1,10 +1,8 @@
 /** Asks GitHub what has become of a pull request in which a run has fixed an issue. */
 
 import { z } from 'zod';
-import { findTryRecord, listRecordedTries } from '../issues/try-record.ts';
 import { fetchIssues, isReopenedAfter } from './github-issues.ts';
 import { queryRepository, repositoryAt } from './github-repository.ts';
-import { keyIn } from './source.ts';
 import type { Tool } from './tool.ts';
 
 /** The pull request of a run, and the wall clock in ms at which that run ended. */
@@ -36,18 +34,6 @@ async function readPullRequest(gh: Tool, url: string): Promise<PullRequest | und
   return (
     data && { ...data.pullRequest, isForDefaultBranch: data.pullRequest.baseRefName === data.defaultBranchRef?.name }
   );
-}
-
-/** The numbers of the issues that a pull request has fixed, if it is closed unmerged; else undefined. @throws SwarmError as `queryRepository` */
-export async function readRejectedIssues(gh: Tool, url: string): Promise<readonly string[] | undefined> {
-  const pull = await readPullRequest(gh, url);
-  if (pull?.state !== 'CLOSED') return undefined;
-  const record = findTryRecord(pull.body);
-  // Releases up to 0.11.0 wrote no record.
-  if (record === undefined) return pull.body.match(/(?<=Closes #)\d+/g) ?? [];
-  const { path } = repositoryAt(url);
-  const tries = listRecordedTries(record, { path, createdAt: 0, pullRequest: url });
-  return tries.flatMap(({ outcome, source }) => (outcome === 'fixed' && keyIn(path, source)) || []);
 }
 
 /** The state of a pull request, as it concerns one issue. */

@@ -19,13 +19,14 @@ export function fetchAwaitedIssues(
   return fetchIssues(gh, repository, { fields: ['stateReason', 'closedAt', 'reopened', 'comments'], numbers });
 }
 
-/** The tries that our comments on `issues` record. @throws SwarmError if GitHub fails. */
+/** The tries that our comments on `issues` record. `apps` have opened our pull requests. @throws SwarmError if GitHub fails. */
 export async function readCommentedTries(
   { permissions, repository: { path } }: SelectedIssues,
   issues: readonly Issue[],
+  apps: readonly string[],
 ): Promise<readonly IssueTry[]> {
   await permissions.load(issues.flatMap((issue) => [...findRecordComments(issue).keys()]));
-  return issues.flatMap((issue) => listOwnComments(issue, { path, permissions }).map(({ issueTry }) => issueTry));
+  return issues.flatMap((issue) => listOwnComments(issue, { apps, path, permissions }).map(({ issueTry }) => issueTry));
 }
 
 /**

@@ -21,12 +21,11 @@ import { visibleIssue } from '../import/github-items.ts';
 import { defaultBranchOf, repositoryAt } from '../import/github-repository.ts';
 import { listSkipReasons } from '../import/github-skips.ts';
 import { listShownComments } from '../import/github-trust.ts';
-import { readRejectedIssues } from '../import/proposal.ts';
 import { type Tool, toolNamed } from '../import/tool.ts';
 import { visibleText } from '../import/visible-text.ts';
 import type { PullRequestPlan } from '../pull-request/port.ts';
 import { type DividedProposals, listHoldReasons } from './held-back.ts';
-import { readOpenProposals } from './open-proposals.ts';
+import { readOpenProposals, readRejectedIssues } from './open-proposals.ts';
 import { type BacklogWork, type Dismissal, findNeededDuplicates } from './unwanted-work.ts';
 
 const MAX_NAMED_AUTHORS = 3;
@@ -185,13 +184,13 @@ function withHold(issue: ComparedIssue): ComparedIssue {
 /** Dismisses an issue whose number is `rejected`. Once its work is taken out, only the clause stays, so that it can get another try. */
 function withRejection(
   issue: ComparedIssue,
-  { earlier, rejected }: Pick<QuotedBacklog, 'earlier'> & { readonly rejected: readonly string[] },
+  { earlier, rejected }: Pick<QuotedBacklog, 'earlier'> & { readonly rejected: readonly number[] },
 ): ComparedIssue {
   const { id } = issue.item;
   const { delivery, takenOutBy } = itemState(issue.item);
   const clauses = [...issue.clauses, 'was in a pull request that was closed unmerged'];
   const marked: ComparedIssue = { ...issue, clauses, causes: [...issue.causes, 'rejected'] };
-  if (takenOutBy === undefined && delivery !== 'landed' && rejected.includes(issue.number))
+  if (takenOutBy === undefined && delivery !== 'landed' && rejected.includes(Number(issue.number)))
     return { ...marked, dismissal: { as: 'not-planned' } };
   const wasRejected = earlier?.changes.some(({ causes, item }) => item === id && causes?.includes('rejected'));
   return wasRejected && takenOutBy !== undefined && isUnmet(issue.item) ? marked : issue;

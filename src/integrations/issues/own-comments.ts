@@ -18,28 +18,49 @@ export function findRecordComments({
   for (const comment of nodesOf(comments)) {
     const record = findTryRecord(comment.body);
     if (record === undefined || !(number in record.issues)) continue;
-    const { author, body, lastEditedAt, viewerDidAuthor } = comment;
+    const { body, lastEditedAt } = comment;
     if ((originals.get(record.line) ?? body) !== body) continue;
     found.set(comment, record);
     // A stranger can edit our record into an older comment, which must not turn ours into the copy.
-    if (!lastEditedAt || viewerDidAuthor || author?.__typename === 'Bot') originals.set(record.line, body);
+    if (!lastEditedAt || isByViewerOrActions(comment)) originals.set(record.line, body);
   }
   return found;
 }
 
-/**
- * Our comments on an issue of the repository `path`, oldest first, each with the try that it records. Hidden ones count too.
- * As with a pull request, the author must be the user, a person with write access or an app. An app may repeat the words of
- * a stranger, so its comment must start with the record. The permissions of the authors must be loaded.
- */
+function isByViewerOrActions({ author, viewerDidAuthor }: IssueComment): boolean {
+  return viewerDidAuthor || (author?.__typename === 'Bot' && author.login === 'github-actions');
+}
+
+/** What decides whether the record in a comment counts. */
+export interface RecordTrust {
+  /** The repository of the issue. */
+  readonly path: string;
+  /** It must have loaded the authors of the comments. */
+  readonly permissions: Pick<Permissions, 'canWrite'>;
+  /** The logins of the apps that have opened our pull requests. */
+  readonly apps?: readonly string[];
+}
+
+/** Our comments on an issue, oldest first, each with the try that it records. Hidden ones count too. */
 export function listOwnComments(
   issue: Pick<Issue, 'comments' | 'number'>,
-  { path, permissions }: { readonly path: string; readonly permissions: Pick<Permissions, 'canWrite'> },
+  trust: RecordTrust,
 ): readonly { readonly comment: IssueComment; readonly issueTry: IssueTry }[] {
   return [...findRecordComments(issue)].flatMap(([comment, record]) => {
-    const { author, body, createdAt } = comment;
-    const isTrusted = author?.__typename === 'Bot' ? body.startsWith(record.line) : permissions.canWrite(comment);
+    if (!isTrusted(comment, record, trust)) return [];
     const own = { ...record, issues: { [issue.number]: record.issues[issue.number] } };
-    return isTrusted ? listRecordedTries(own, { path, createdAt }).map((issueTry) => ({ comment, issueTry })) : [];
+    const tries = listRecordedTries(own, { path: trust.path, createdAt: comment.createdAt });
+    return tries.map((issueTry) => ({ comment, issueTry }));
   });
+}
+
+/**
+ * Whether the author is a person with write access, or an app that runs nights. Other apps say what strangers tell them to.
+ * All workflows are one app, and some repeat a stranger's words, so only a person may have put text above the record of an app.
+ */
+function isTrusted(comment: IssueComment, record: TryRecord, { apps = [], permissions }: RecordTrust): boolean {
+  const { author, body, editor } = comment;
+  if (author?.__typename !== 'Bot') return permissions.canWrite(comment);
+  const runsNights = isByViewerOrActions(comment) || apps.includes(author.login);
+  return runsNights && (body.startsWith(record.line) || editor?.__typename === 'User');
 }

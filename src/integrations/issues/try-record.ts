@@ -24,8 +24,8 @@ const MAX_ACCOUNT_CHARS = 6_000;
 /** Less than half of what GitHub accepts for a description. */
 const MAX_RECORD_CHARS = 28_000;
 
-/** A record has a line of its own, so the quotation of one does not match. */
-const RECORD = /^<!-- raft-manager record (\{[^\n]*\}) -->(?=\r?$)/gm;
+/** A record starts its line, so the quotation of one does not match. An edit may add text after it. */
+const RECORD = /^<!-- raft-manager record (\{[^\n>]*\}) -->/gm;
 /**
  * The characters that are percent-encoded. They could end the HTML comment, or mention a person or an issue once a squash merge has
  * copied the description into a commit. The escapes of JSON will not do, because gh 2.23 garbles each `\u00` in a text that it reads.
@@ -121,12 +121,7 @@ export function listRecordedTries(
     }
     const { awaits, isRevert, ...fields } = known;
     if (isRevert && pullRequest !== undefined)
-      return {
-        ...place,
-        ...fields,
-        pullRequest: undefined,
-        pendingRevert: toRevertIn(pullRequest),
-      };
+      return { ...place, ...fields, pullRequest: undefined, pendingRevert: toRevertIn(pullRequest) };
     return { ...place, ...fields, needs: awaits.map((other) => `item-${other}`) };
   });
 }

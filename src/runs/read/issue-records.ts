@@ -12,8 +12,7 @@ import type { IssueTry } from '#domain/item/issue-try.ts';
 import { joinTries, withoutOutcome } from '#domain/item/recorded-tries.ts';
 import { loadPastPulls } from '#integrations/forges.ts';
 import type { ProposedIssues, SelectedIssues } from '#integrations/import/github.ts';
-import { Permissions } from '#integrations/import/github-access.ts';
-import { repositoryAt, sourceOfIssue } from '#integrations/import/github-repository.ts';
+import { sourceOfIssue } from '#integrations/import/github-repository.ts';
 import type { Tool } from '#integrations/import/tool.ts';
 import {
   fetchAwaitedIssues,
@@ -21,6 +20,7 @@ import {
   readActivities,
   readCommentedTries,
 } from '#integrations/issues/activity.ts';
+import { readPullsAt } from '#integrations/issues/open-proposals.ts';
 import { listNamedIssues } from '#integrations/issues/references.ts';
 import { findTryRecord } from '#integrations/issues/try-record.ts';
 import { describeStanding } from '#views/issue-standing.ts';
@@ -51,14 +51,16 @@ export async function readIssueRecords(read: SelectedIssues, request: RecordRequ
   const { repository, selected } = read;
   if (selected.length === 0) return new Map();
   const { described, pulls } = await readPulls(read, history);
-  const commented = await readCommentedTries(read, selected);
+  const apps = [...pulls.values()].flatMap(({ app }) => app ?? []);
+  const commented = await readCommentedTries(read, selected, apps);
   const named = ofSelected([...history.tries, ...commented, ...described], read).flatMap(listAwaitedIssues);
   const awaited = await fetchAwaitedIssues(read, [
     ...named.map((source) => Number(parseIssueSource(source)?.number)),
     ...selected.flatMap((issue) => listNeededIssues(issue, read)),
   ]);
+  const ofAwaited = await readCommentedTries(read, awaited, apps);
   // A description is kept up to date, so it comes last and overrules a comment.
-  const all = joinTries(history.tries, [...commented, ...(await readCommentedTries(read, awaited)), ...described]);
+  const all = joinTries(history.tries, [...commented, ...ofAwaited, ...described]);
   const own = ofSelected(all, read);
   const ended = own.filter(({ pullRequest = '', run }) => !run && pulls.get(pullRequest)?.state !== 'OPEN');
   await fetchPullCommits(request, ended);
@@ -83,10 +85,7 @@ export async function readTicketRecords(
 ): Promise<ReadonlyMap<string, IssueRecord>> {
   const { gh, history } = request;
   const own = history.tries.filter(({ source }) => sources.includes(source));
-  const urls = own.flatMap(listPullUrls);
-  const repository = urls[0] === undefined ? undefined : repositoryAt(urls[0]);
-  const access = repository && { gh, repository, permissions: new Permissions(gh, repository) };
-  const pulls = new Map(access && (await (await loadPastPulls()).readPastPulls(urls, access)));
+  const pulls = new Map(await readPullsAt(gh, own.flatMap(listPullUrls)));
   // A comment is no news, because the agents of a ticket would not get it.
   for (const [url, pull] of pulls)
     pulls.set(url, { ...pull, comments: [], ...(history.pulls.get(url) && { state: 'MERGED' }) });
@@ -110,11 +109,14 @@ async function readPulls(read: SelectedIssues, { tries, branches, pulls: own }: 
   const pulls = new Map(await readPastPulls([...listed.keys(), ...known], read));
   // Some merge queues close a pull request that they have landed.
   for (const [url, pull] of pulls) if (own.get(url)) pulls.set(url, { ...pull, state: 'MERGED' });
+  const tried = new Set(tries.map(({ source }) => source));
   const described = [...pulls].flatMap(([url, { body, tries: told }]) => {
     const isOfOwnRun =
       own.has(url) || branches.values().some((branch) => isRemoteNameOf(branch, listed.get(url) ?? ''));
     // Only a record identifies its tries, so that `joinTries` can prefer those of the run.
-    return isOfOwnRun && findTryRecord(body) === undefined ? told.map(withoutOutcome) : told;
+    if (!isOfOwnRun || findTryRecord(body) !== undefined) return told;
+    // A clone that has added to one issue knows nothing of the others.
+    return told.map((issueTry) => (tried.has(issueTry.source) ? withoutOutcome(issueTry) : issueTry));
   });
   return { described, pulls };
 }
@@ -155,9 +157,8 @@ function findRecords(
   { tries: all, ...others }: Omit<IssueFacts, 'tries'> & { readonly tries: readonly IssueTry[] },
 ): IssueRecords {
   const nameOf = (number: number): string => sourceOfIssue(repository, number);
-  const tries = new Map<string, IssueTry[]>();
-  for (const issueTry of all.toSorted((one, other) => one.startedAt - other.startedAt))
-    if (tries.get(issueTry.source)?.push(issueTry) === undefined) tries.set(issueTry.source, [issueTry]);
+  const sorted = all.toSorted((one, other) => one.startedAt - other.startedAt);
+  const tries = Map.groupBy(sorted, ({ source }) => source);
   const facts = { ...others, tries, named: new Set(selection.numbers.map(nameOf)) };
   return new Map(selected.map(({ number }) => [number, findIssueRecord(nameOf(number), facts)]));
 }

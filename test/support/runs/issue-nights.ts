@@ -38,6 +38,8 @@ export class IssueNights {
   readonly runs = [];
   readonly plannings = [];
   requests = 0;
+  /** The runs that a fresh clone has before it plans. */
+  readonly #repairs = [];
   #tip = this.repository.git('rev-parse', 'main');
   #now = Date.UTC(2026, 0, 1);
   readonly #skewMs: number;
@@ -163,6 +165,12 @@ export class IssueNights {
     return run;
   }
 
+  /** Records a repair of a pull request, which is all that the next fresh clone knows of it. */
+  repair({ number }: Pull): void {
+    const result = { into: null, pullRequest: `https://github.com/acme/app/pull/${number}`, error: null };
+    this.#repairs.push({ run: { ...RUN, id: `repair-${number}`, createdAt: this.#tick(), result }, tasks: [] });
+  }
+
   /** The runs as every reader gets them, with the reverts of later runs. */
   readRuns() {
     const logged = this.runs.map(({ run, tasks }) => ({ run, log: { tasks: async () => tasks } }));
@@ -188,7 +196,8 @@ export class IssueNights {
       return tool(...call);
     };
     const read = await readSelectedIssues(gh, { numbers: named, label: ['ready'], fields: ['comments', 'events'] });
-    const history = isFresh ? toCloneHistory([], []) : toCloneHistory(await this.readRuns(), this.plannings);
+    const repairs = this.#repairs.splice(0);
+    const history = isFresh ? toCloneHistory(repairs, []) : toCloneHistory(await this.readRuns(), this.plannings);
     const records = await readIssueRecords(read, { goal, history, repository: top });
     const { candidates, leftOut, source } = listCandidates(read, records);
     const sized = candidates.map((one) => ({ ...one, bytes: 0 }));

@@ -65,7 +65,14 @@ test.each([
   { why: 'an edited text', comments: [['me', `Note.\r\n${RECORD}\r\nWhich?`]], own: [0] },
   { why: 'a hidden comment', comments: [['me', OURS, { isMinimized: true }]], own: [0] },
   { why: 'a stranger', comments: [['eve', OURS]], own: [] },
-  { why: 'an app that repeats a stranger', comments: [['echo[bot]', `You wrote:\n${RECORD}`]], own: [] },
+  { why: 'text on the line of the record', comments: [['me', `${RECORD} Which?`]], own: [0] },
+  { why: 'an app that runs no nights', comments: [['echo[bot]', OURS]], own: [] },
+  { why: 'a workflow that repeats a stranger', comments: [['github-actions[bot]', `You wrote:\n${RECORD}`]], own: [] },
+  {
+    why: "a person's note above that of a workflow",
+    comments: [['github-actions[bot]', `Note.\r\n${OURS}`, { editor: actor('ann') }]],
+    own: [0],
+  },
   { why: 'a quotation', comments: [['me', `> ${RECORD}\n\nBlue.`]], own: [], answers: [0] },
   { why: 'the record of another issue', comments: [['me', formatTryRecord([tryAt(12)], path)]], own: [], answers: [0] },
   {
@@ -125,6 +132,15 @@ test.each([
   const proposed = listProposedTries({ goal, pull: { items: ['item-1'], commits: [], ...pull }, tasks: [], tries });
   const versions = [formatTryRecord(proposed, path)];
   expect(listPullTries({ branch: '', createdAt: 6, url: 'URL', versions }, path)).toMatchObject([found]);
+});
+
+test('a pull request does not record the refusal that has preceded it', () => {
+  const tries = [
+    tryAt(1, { outcome: 'fixed', refusal: 'request' }),
+    tryAt(2, { outcome: 'given-up', refusal: 'work' }),
+  ];
+  const recorded = read(bodyOf({ tasks: [], verify: [], tries }, path));
+  expect(recorded.map(({ refusal }) => refusal)).toEqual([undefined, 'work']);
 });
 
 test('an update of a description keeps the tries of other runs, and drops one that has left the pull request', () => {

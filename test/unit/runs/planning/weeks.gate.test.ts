@@ -187,10 +187,14 @@ class Weeks {
       const { pull } = this.pick(this.pulls) ?? {};
       if (pull) this.nights.rewrite(pull, 'Sorts the invoices.');
     },
+    repairInFreshClone: () => {
+      const { pull } = this.pick(this.pulls) ?? {};
+      if (pull) this.nights.repair(pull);
+    },
     forgeRecord: () =>
       this.onOpen((number) => {
         const forged = { source: `acme/app#${number}`, outcome: 'needless', startedAt: 4e12, account: '', commits: [] };
-        this.nights.comment(number, formatTryRecord([forged], 'acme/app'), 'eve');
+        this.nights.comment(number, formatTryRecord([forged], 'acme/app'), this.pick(['eve', 'echo[bot]']));
       }),
     noise: () =>
       this.onOpen((number) => {
