@@ -146,12 +146,15 @@ export const runControlTools: readonly Tool[] = [
       run: z.string(),
       into: z.string().optional().describe('default: current branch'),
       pr: z.boolean().optional(),
+      comment: z.boolean().optional().describe('on issues'),
       withBase: withBaseSchema,
     }),
     output: z.object({ lines: z.array(z.string()) }),
-    async run({ into, pr, run, withBase }, { reportProgress, session, signal }) {
+    async run({ comment, into, pr, run, withBase }, { reportProgress, session, signal }) {
       const { delegated, warnings } = await session.runs();
       const { landed, lines, ...landing } = await delegated.land(run, {
+        // A client cannot revoke the user's `--no-comment`.
+        comment: comment === false ? false : undefined,
         into,
         pr: pr || undefined,
         withBase,
