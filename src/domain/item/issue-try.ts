@@ -57,6 +57,8 @@ export interface IssueTry {
   readonly goneFrom?: string | undefined;
   /** Present if its change has a revert that has not reached it. */
   readonly pendingRevert?: PendingRevert | undefined;
+  /** Whether its night was started with `--no-comment`, so that no later night comments on it either. */
+  readonly isSilent?: boolean | undefined;
   /** Present if its record on GitHub is damaged or has a later format, so that its outcome is only assumed. */
   readonly isUnreadable?: true;
 }

@@ -65,7 +65,8 @@ export async function readBacklog(request: GoalRequest, context: Context): Promi
   const unlock = await lockSelection(context.project, signal);
   try {
     const { marks, ...backlog } = await selectBacklog(request, context);
-    return { ...backlog, claim: claimIssues(context.project, marks) };
+    const claim = claimIssues(context.project, { marks, ...(request.comment === false && { isSilent: true }) });
+    return { ...backlog, claim };
   } finally {
     unlock();
   }
@@ -77,8 +78,6 @@ async function selectBacklog(
 ): Promise<Omit<Backlog, 'claim'> & Pick<IssuePlanning, 'marks'>> {
   const { goal = '', issue: named = [], label = [], runOptions, signal, trustLabel } = request;
   const { cwd, extended, warn } = context;
-  // An addition opens no pull request, so the open ones do not limit it.
-  const { cause: whyLimited, limit } = await findLimit(extended ? { ...request, prPerItem: false } : request, cwd);
   const gh = toolNamed('gh', cwd, { ...present({ signal }), onRetry: warn });
   // `gh` takes a comma for the end of a label.
   const labels = label.flatMap((names) => names.split(','));
@@ -97,6 +96,8 @@ async function selectBacklog(
   for (const text of [...source.warnings, ...warnings]) warn(text);
   const waiting = leftOut.flatMap(({ isWaiting, key }) => (isWaiting && records.get(Number(key))) || []);
   if (request.comment) await tellWaitingIssues(waiting, { ...context, signal: signal ?? new AbortController().signal });
+  // An addition opens no pull request, so the open ones do not limit it.
+  const { cause: whyLimited, limit } = await findLimit(extended ? { ...request, prPerItem: false } : request, cwd);
   if (candidates.length === 0) {
     const cause =
       leftOut.length === 0 ? '; check --label and --issue' : `: ${counted(leftOut.length, 'issue')} skipped`;

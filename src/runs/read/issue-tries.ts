@@ -57,12 +57,13 @@ export function toCloneHistory(
   const records = runs.map(({ run }) => run);
   const tries = runs.flatMap(({ run, tasks }) => {
     // A plan that has lost its id is taken for the latest one. Plans with the same text have the same id.
-    const { planId } = readOrigins(run);
+    const { planId, worktrees } = readOrigins(run);
     const earlier = plannings.filter((one) => one.at <= run.createdAt && (planId ?? one.planId) === one.planId);
     const ids = earlier.flatMap((one) => one.tickets ?? []).flatMap((ticket) => ticket.ids);
     const tickets = new Map(planId === undefined ? [] : ids.map((id) => [id, formatTicketSource(planId, id)]));
     return listIssueTries(withOwnItems(run, records), tasks, tickets).map((issueTry) => ({
       ...issueTry,
+      isSilent: worktrees?.comment === false,
       seen: earlier.findLast(({ marks }) => issueTry.source in marks)?.marks[issueTry.source],
     }));
   });
@@ -100,9 +101,9 @@ function withOwnItems(run: RunJson, all: readonly RunJson[]): RunJson {
   return { ...run, goal: { ...goal, items } };
 }
 
-function listPlannerTries({ at, marks, outcomes = {} }: IssuePlanning): readonly IssueTry[] {
+function listPlannerTries({ at, isSilent, marks, outcomes = {} }: IssuePlanning): readonly IssueTry[] {
   return Object.entries(outcomes).map(([source, { is, of, reason = '' }]) => ({
-    ...{ source, of, account: reason, commits: [], startedAt: at, endedAt: at, seen: marks[source] },
+    ...{ source, of, isSilent, account: reason, commits: [], startedAt: at, endedAt: at, seen: marks[source] },
     outcome: is === 'open' ? 'asked' : 'needless',
   }));
 }

@@ -20,11 +20,11 @@ export interface LoggedRun {
 const originsSchema = z.partial(
   z.object({
     ...{ itemsOf: z.string(), planId: z.string(), revertsIn: z.string() },
-    worktrees: z.object({ continues: z.optional(z.array(z.string())) }),
+    worktrees: z.partial(z.object({ comment: z.boolean(), continues: z.array(z.string()) })),
   }),
 );
 
-/** The earlier runs that a run was started for or continues, and the id of its plan. Damaged settings name none. */
+/** The earlier runs that a run was started for or continues, the id of its plan, and its `--no-comment`. Damaged settings name none. */
 export function readOrigins({ id, settings }: RunJson): z.output<typeof originsSchema> {
   const stored = orElse(() => parseJson(settings, `the settings of run ${id}`), ifSwarmError);
   return originsSchema.safeParse(stored).data ?? {};

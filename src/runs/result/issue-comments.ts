@@ -6,7 +6,6 @@
 import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { parseIssueSource } from '#base/values/issue-source.ts';
 import { listText } from '#base/values/text.ts';
-import { isFixedItem } from '#domain/item/fixed.ts';
 import type { IssueRecord } from '#domain/item/issue-record.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { RunJson } from '#domain/run/run.ts';
@@ -28,20 +27,16 @@ export type CommentContext = Pick<RunContext, 'cwd' | 'environment' | 'identity'
 const PERMISSION = 'a token needs write access to issues, in a workflow "issues: write"';
 
 /** Tells the issues of a run that has stopped their outcomes, except those that a later night has worked on. */
-export async function tellIssuesOfRun({ goal, id, result }: RunJson, context: CommentContext): Promise<void> {
-  const isRefused = result?.refusal !== undefined;
-  const hasNews = goal?.items?.some((item) => item.source !== undefined && (isRefused || !isFixedItem(item, goal)));
-  if (context.signal.aborted || !hasNews) return;
+export async function tellIssuesOfRun({ goal, id }: RunJson, context: CommentContext): Promise<void> {
+  if (context.signal.aborted || !goal?.items?.some(({ source }) => source !== undefined)) return;
   await tellLatestTries(({ run }) => run?.id === id, context);
 }
 
-/** Tells the issues that wait for news why they do, if this clone knows it and they have not been told. */
+/** Tells the issues that wait for news why they do, if this clone knows it and they should have been told. */
 export async function tellWaitingIssues(records: readonly IssueRecord[], context: CommentContext): Promise<void> {
-  const waiting = new Map(
-    records.flatMap((record) => (record.state === 'waits' ? [[record.source, record.issueTry] as const] : [])),
-  );
-  if (waiting.size === 0) return;
-  await tellLatestTries(({ source, startedAt }) => waiting.get(source)?.startedAt === startedAt, context);
+  const waiting = records.flatMap((record) => (record.state === 'waits' ? record.issueTry : []));
+  const untold = new Map(waiting.flatMap(({ isSilent, source, startedAt }) => (isSilent ? [] : [[source, startedAt]])));
+  if (untold.size > 0) await tellLatestTries(({ source, startedAt }) => untold.get(source) === startedAt, context);
 }
 
 /** Tells each issue the latest try of this clone at it, if `isSelected` accepts that. A failure is only a warning. */

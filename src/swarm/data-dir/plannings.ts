@@ -22,6 +22,8 @@ export interface IssuePlanning {
   readonly at: number;
   /** What the planner has read of each, by source. */
   readonly marks: Readonly<Record<string, IssueMark>>;
+  /** Present if the user has passed `--no-comment`. */
+  readonly isSilent?: true;
   /** The id of the plan that it has written. */
   readonly planId?: string | undefined;
   /** What it has said about each, if it has found none to work on, so that no run follows. */
@@ -67,16 +69,16 @@ export async function lockSelection({ plannings, state }: Project, signal?: Abor
 /** Records the tickets of a plan. @throws as `prepareStateFolder` */
 export function recordTickets(project: Project, plan: Pick<IssuePlanning, 'planId' | 'tickets'>): void {
   prepareStateFolder(project.state);
-  const claim = claimIssues(project, {});
+  const claim = claimIssues(project, { marks: {} });
   claim.record(plan);
   claim.release();
 }
 
-/** Records that this process plans the issues of `marks`. Call it within `lockSelection`. */
-export function claimIssues({ plannings }: Project, marks: IssuePlanning['marks']): IssueClaim {
+/** Records that this process plans the issues of `taken`. Call it within `lockSelection`. */
+export function claimIssues({ plannings }: Project, taken: Pick<IssuePlanning, 'isSilent' | 'marks'>): IssueClaim {
   const at = Date.now();
   const folder = join(plannings, `${at}-${randomBytes(4).toString('hex')}`);
   const write = (planning: IssuePlanning): void => writeWhole(join(folder, FILE), JSON.stringify(planning), 0o600);
-  write({ at, marks });
-  return { record: (answer) => write({ at, marks, ...answer }), release: lockFolder(folder) };
+  write({ at, ...taken });
+  return { record: (answer) => write({ at, ...taken, ...answer }), release: lockFolder(folder) };
 }

@@ -91,10 +91,10 @@ test('a night whose planner only asks comments once it may, and is not taken for
     response.end();
   });
   await once(webhook.listen(0, '127.0.0.1'), 'listening');
-  await night('--no-comment', '--notify', `http://127.0.0.1:${webhook.address().port}`);
+  model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
+  await night('--notify', `http://127.0.0.1:${webhook.address().port}`);
   expect(texts()).toEqual([]);
   expect(heard).toEqual([expect.stringMatching(/no run was started.*#101 asks: How many days\?.*\/issues\/101/)]);
-  model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
   const refused = await night('--allow-empty');
   expect([refused.exitCode, refused.stderr]).toEqual([0, expect.stringMatching(/comment on #101: .*issues: write/)]);
   model.jobPermissions = undefined;
@@ -109,12 +109,34 @@ test('a night whose planner only asks comments once it may, and is not taken for
   expect(texts()).toEqual([expect.not.stringContaining(question), 'Good question.']);
 });
 
-test('--no-comment holds for a run and its later landing', async () => {
+test('--no-comment holds for a later landing and a later night, which writes only the missing comments of others', async () => {
   const { it, listOpen, model, night, project } = await nights(['', 'Ask']);
   await night('--no-comment');
   const [{ id }] = await it.runs();
   await project.run(['land', id]);
-  expect([listOpen().length, model.issues[1].comments]).toEqual([1, undefined]);
+  model.issues.push({ number: 103, body: 'Ask' });
+  await night('--no-comment');
+  model.issues.push({ number: 104, body: 'Ask' });
+  model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
+  await night();
+  model.jobPermissions = undefined;
+  expect((await night('--limit', '1')).stderr).toMatch(/commented on #104.*--limit is 1/s);
+  expect([listOpen().length, ...model.issues.map(({ comments = [] }) => comments.length)]).toEqual([1, 0, 0, 0, 1]);
+});
+
+test('a pull request that follows a refusal lets a fresh clone plan again', async () => {
+  const { it, listOpen, model, night, project } = await nights([''], '--pr');
+  const message = 'GitHub Actions is not permitted to create or approve pull requests';
+  const refusal = { status: 200, body: { errors: [{ type: 'FORBIDDEN', message }] } };
+  it.github.intercept = async ({ name }, execute) => (name === 'createPullRequest' ? refusal : execute());
+  await night();
+  expect(JSON.stringify(model.issues[0].comments)).toContain('refused to open its pull request');
+  const [{ id }] = await it.runs();
+  it.github.intercept = async (_, execute) => execute();
+  await project.run(['land', id]);
+  model.issues.push({ number: 102, body: 'Ask' });
+  const { stderr } = await night('--dir', `${project.folder}/fresh`);
+  expect([listOpen().length, stderr]).toEqual([1, expect.stringContaining('commented on #102')]);
 });
 
 test('an item is proposed with what its division says it needs, without a failing trial', async () => {

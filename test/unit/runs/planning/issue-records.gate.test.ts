@@ -1,12 +1,15 @@
 /** The rules for an issue's standing that `weeks.gate.test.ts` does not reach, and what the user is told. */
 import { expect, test } from 'vitest';
 import { listIssueTries } from '#domain/item/issue-try.ts';
+import { readRejectedIssues } from '#integrations/issues/open-proposals.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
 import { listDivisions } from '#runs/planning/tickets.ts';
 import { claimIssues, lockSelection, readPlannings } from '#swarm/data-dir/plannings.ts';
 import { RUN, TASK } from '../../../support/domain/ended-task.ts';
+import { ghOf } from '../../../support/forge/github-server.ts';
+import { actor } from '../../../support/forge/issue-resolvers.ts';
 import { ENDS, IssueNights } from '../../../support/runs/issue-nights.ts';
 import { PlanningBench } from '../../../support/runs/planning.ts';
 import { write } from '../../../support/worktree/repository.ts';
@@ -240,6 +243,29 @@ test.each([
   expect(lines.join('\n')).toContain(line);
 });
 
+test('a clone that has added to one issue of a pull request reads the others from its history', async () => {
+  const it = new IssueNights(2);
+  await it.plan();
+  const pull = it.run({ 1: ENDS.fixed, 2: ENDS.asked }, 'pr');
+  it.rewrite(pull, 'Sorts the invoices.');
+  it.runs.length = 0;
+  it.run({ 1: ENDS.fixed }, 'none', { result: { into: null, pullRequest: PULL, error: null } });
+  expect((await it.plan()).numbers).toEqual([]);
+  it.model.close(pull);
+  await expect(readRejectedIssues(ghOf(it.model), PULL)).resolves.toEqual([1]);
+});
+
+test("another app's comment counts once that app has opened a pull request of ours", async () => {
+  const it = new IssueNights(2);
+  await it.plan();
+  it.run({ 1: ENDS.asked }, 'none');
+  await it.tell();
+  it.issue(1).comments[0][0] = 'nightly[bot]';
+  expect((await it.plan({ isFresh: true })).numbers).toEqual([1, 2]);
+  Object.assign(it.run({ 2: ENDS.fixed }, 'pr').fields, { author: actor('nightly[bot]'), viewerDidAuthor: false });
+  expect((await it.plan({ isFresh: true })).numbers).toEqual([]);
+});
+
 test('a fresh clone fetches the commits of a squashed pull request, and so sees its revert', async () => {
   const it = new IssueNights(1);
   await it.plan();
@@ -278,7 +304,7 @@ test('a planner holds its issues until it lets go or their run starts', async ()
   const { project } = new PlanningBench({ 'a.txt': '' }).context();
   const unlock = await lockSelection(project);
   await expect(lockSelection(project, AbortSignal.abort())).rejects.toThrow();
-  const claim = claimIssues(project, { 'acme/app#1': { at: 0, comments: 0, text: '' } });
+  const claim = claimIssues(project, { marks: { 'acme/app#1': { at: 0, comments: 0, text: '' } } });
   unlock();
   const plan = () => {
     it.plannings.splice(0, Infinity, ...readPlannings(project).map((one) => ({ ...one, at: 0 })));
