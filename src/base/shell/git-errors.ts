@@ -13,6 +13,9 @@ const CONNECTION_ERROR = /^(?:fatal: unable to access '\w+:|ssh: |error: RPC fai
 /** The connection broke before the remote had accepted or refused anything, as ssh, git and curl report that. */
 const DROPPED =
   /^(?:(?:kex_exchange_identification|client_loop|ssh_dispatch_run_fatal): |Connection (?:to \S+ )?(?:closed|reset) by |Read from remote host |fatal: unable to (?:connect to|look up) |fatal: unable to access .*(?:SSL_ERROR_SYSCALL|non-properly terminated)|error: RPC failed; curl (?:18|55|56|92) )/m;
+/** GitHub has received a push, and failed by itself. Git shows that like the refusal by a rule. */
+const SERVER_FAULT =
+  /^remote: (?:Internal Server Error|fatal error in commit_refs)\s*$|\(Internal Server Error\)$|Unable to determine if workflow can be created or updated due to timeout|^ ! \[remote failure\] /m;
 
 export const REMOTE_COMMANDS = ['fetch', 'ls-remote', 'push'];
 
@@ -25,7 +28,7 @@ export function gitFailureKind(output: string, subcommand = ''): ErrorKind {
   if (LOCK_FILE.test(output)) return 'contention';
   if (!REMOTE_COMMANDS.includes(subcommand)) return 'git';
   const isSilent = DROPPED.test(output) || output.match(CONNECTION_ERROR)?.some(networkErrorIn);
-  return isSilent ? 'unavailable' : 'git';
+  return isSilent || SERVER_FAULT.test(output) ? 'unavailable' : 'git';
 }
 
 /** How git dies when it reads the entry of a worktree that another process is adding or removing. */
@@ -59,6 +62,11 @@ export function isWorkflowRefused(output: string): boolean {
 export function areCommitsRefused(output: string): boolean {
   const causes = /GH00[189]:|cannot contain secrets|Secrets detected|File (?:path|extension|size) |! \[rejected\]/;
   return isWorkflowRefused(output) || causes.test(output);
+}
+
+/** True if a rule or a hook has refused a push for the message of a commit. */
+export function isMessageRefused(output: string): boolean {
+  return /commit message/i.test(output);
 }
 
 /** True if the URL of a remote is invalid, or names a path without a repository. */

@@ -78,6 +78,16 @@ test.each([
   { output: 'Connection to git.example closed by remote host.', kind: 'unavailable' },
   { output: 'error: RPC failed; curl 92 HTTP/2 stream 5 was not closed cleanly', kind: 'unavailable' },
   { output: 'error: RPC failed; HTTP 413 curl 22 The requested URL returned error: 413', kind: 'git' },
+  { output: 'remote: Internal Server Error        ', kind: 'unavailable' },
+  { output: 'remote: fatal error in commit_refs        ', kind: 'unavailable' },
+  { output: ' ! [remote rejected] a -> a (Internal Server Error)', kind: 'unavailable' },
+  { output: ' ! [remote failure]  a -> a (remote failed to report status)', kind: 'unavailable' },
+  {
+    output: ' ! [remote rejected] a -> a (Unable to determine if workflow can be created or updated due to timeout)',
+    kind: 'unavailable',
+  },
+  { output: ' ! [remote rejected] a -> a (push declined due to repository rule violations)', kind: 'git' },
+  { output: 'FAIL: expected OK, but got Internal Server Error', kind: 'git' },
 ])('a push that ends with "$output" has the kind $kind', ({ kind, output }) => {
   expect(gitFailureKind(`${output}\nfatal: the remote end hung up unexpectedly`, 'push')).toBe(kind);
 });
