@@ -20,7 +20,7 @@ import {
   runExhaustion,
   tasksOfRun,
 } from '../run/run.ts';
-import type { RunRecord } from '../run/run-record.ts';
+import { OUT_OF_TIME, type RunRecord } from '../run/run-record.ts';
 import { finishTask } from '../task/lease.ts';
 import type { TaskRecord } from '../task/task.ts';
 import { bareId } from '../task/task-id.ts';
@@ -102,7 +102,7 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   }
   // The reserve pays for the check of a repair that is merged.
   const exhausted = stopped === undefined ? limitExhaustion(state, run) : runExhaustion(state, run);
-  const cause = whyAbandoned({ damage, exhausted, stopped });
+  const cause = whyAbandoned({ damage, exhausted, isOutOfTime: run.reserve?.unit === 'timeMs', stopped });
   // Without a cause, the host has yet to add the second check.
   if (cause === undefined) return;
   const reason = clip(`the repair of the defects was abandoned: ${cause}`, MAX_LINE_CHARS);
@@ -111,16 +111,17 @@ function endIfFinished(change: Change, run: RunRecord, queue: Repairing): void {
   keepNetChanges(change.events);
 }
 
-/** What can end a repair: a finding that it has caused, the run's budget, or one of its tasks. */
+/** What can end a repair: a finding that it has caused, the run's budget or time limit, or one of its tasks. */
 interface Obstacles {
   readonly damage: Finding | undefined;
   readonly exhausted: string | undefined;
+  readonly isOutOfTime: boolean;
   readonly stopped: TaskRecord | undefined;
 }
 
-function whyAbandoned({ damage, exhausted, stopped }: Obstacles): string | undefined {
+function whyAbandoned({ damage, exhausted, isOutOfTime, stopped }: Obstacles): string | undefined {
   if (damage !== undefined) return `it caused a regression: ${oneLine(damage.summary)}`;
-  if (exhausted !== undefined) return `the budget is exhausted (${exhausted})`;
+  if (exhausted !== undefined) return isOutOfTime ? OUT_OF_TIME : `the budget is exhausted (${exhausted})`;
   if (stopped === undefined) return undefined;
   const { id, phase, reason } = stopped;
   return `${bareId(id)} ${phase.state === 'cancelled' ? 'was dropped' : 'did not pass'}: ${reason}`;

@@ -8,7 +8,7 @@ import { verdictsIn } from '../goal/status.ts';
 import { reportOf, verdictOf } from '../goal/verdict.ts';
 import { type Change, keepNetChanges, putTask } from '../machine/change.ts';
 import { budgetStageOf, hasEnded, restFactsOf, tasksOfRun } from '../run/run.ts';
-import type { RunRecord } from '../run/run-record.ts';
+import { OUT_OF_TIME, type RunRecord } from '../run/run-record.ts';
 import { finishTask } from '../task/lease.ts';
 import { markReverted } from '../task/reverts.ts';
 import { isSettled, type TaskRecord } from '../task/task.ts';
@@ -39,7 +39,7 @@ function settleCheck(change: Change, run: RunRecord, goal: RunGoal): void {
   const readCheck = (): TaskRecord | undefined => latestCheck(tasksOfRun(state, run.id));
   const [planner] = readCheck()?.spec.dependsOn.flatMap((id) => state.tasks.get(id) ?? []) ?? [];
   if (planner?.phase.state === 'queued' && budgetStageOf(state, run) === 'reserve')
-    dismiss(change, planner, 'the budget is exhausted');
+    dismiss(change, planner, run.reserve?.unit === 'timeMs' ? OUT_OF_TIME : 'the budget is exhausted');
   const found = readCheck();
   if (found === undefined || !isLastWord(change, found, run)) return;
   // The run was not at rest when the tester reported, so the planner has not been asked.

@@ -14,7 +14,7 @@ import { toJson } from '../task/task-json.ts';
 import { isBound, NO_USAGE, tokensOf, type Usage } from '../task/usage.ts';
 import { isActive, mayUseReserve } from './completion.ts';
 import { budgetsOf, goalOfRun, limitExhaustion, reserveOf, tasksOfRun } from './run.ts';
-import type { Reserve, RunRecord } from './run-record.ts';
+import { OUT_OF_TIME, type Reserve, type RunRecord } from './run-record.ts';
 
 /** What a goal check is assumed to use, as a share of what the work has used, unless an earlier check has used more. */
 const CHECK_SHARE = 1 / 6;
@@ -22,8 +22,6 @@ const CHECK_SHARE = 1 / 6;
 const RESERVED_CHECKS = 2;
 /** The largest share of a limit that is kept for checks. Coders get the rest, however expensive a check is. */
 const MAX_RESERVED_SHARE = 1 / 2;
-
-const OUT_OF_TIME = 'the time limit was reached';
 
 type Meter = (usage: Usage) => number;
 

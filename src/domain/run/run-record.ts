@@ -37,6 +37,9 @@ export interface Reserve {
   readonly kept: number;
 }
 
+/** The reason of the work that the reserve of a time limit ends. */
+export const OUT_OF_TIME = 'the time limit was reached';
+
 /** Records are replaced, never changed in place. */
 export interface RunRecord {
   readonly id: string;

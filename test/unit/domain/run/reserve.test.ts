@@ -223,6 +223,18 @@ describe('at the reserve of a time limit', () => {
     expect(triesOf(log)[0]?.isCutShort).toBe(true);
   });
 
+  test('a repair of defects is abandoned, and the budget is not blamed', () => {
+    const log = new ReserveLog({}, { criteria: new GoalLog().run('r').plannedGoal?.criteria });
+    log.work('a');
+    log.work('b');
+    log.findDefect();
+    log.propose('first', 'fix');
+    log.held('fix');
+    log.work('first');
+    runOutOfTime(log);
+    expect(log.task('r/first').reason).toBe('the repair of the defects was abandoned: the time limit was reached');
+  });
+
   test('a run that stops before its verdict holds no item, until a resume lifts the reserve', () => {
     const log = new ReserveLog({});
     log.work('a');
