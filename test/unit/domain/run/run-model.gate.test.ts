@@ -119,7 +119,14 @@ const unattendedStep = fc.oneof(
 
 const LENGTH = { minLength: 20, maxLength: 150, size: 'max' } as const;
 const upgrade: Step = () => ({ kind: 'raise-level', level: LATEST_LEVEL });
-const latestStep = fc.oneof({ weight: 6, arbitrary: runStep }, { weight: 1, arbitrary: unattendedStep });
+const addUsage = fc
+  .tuple(taskId, fc.nat(12))
+  .map(([id, inputTokens]): Command => ({ kind: 'add-usage', taskId: id, usage: { ...NO_USAGE, inputTokens } }));
+const latestStep = fc.oneof(
+  { weight: 18, arbitrary: runStep },
+  { weight: 3, arbitrary: unattendedStep },
+  constant(addUsage),
+);
 const steps = fc.oneof(
   fc.array(runStep, LENGTH),
   fc.array(latestStep, LENGTH).map((all) => [upgrade, ...all]),
