@@ -184,7 +184,7 @@ function resultRules(
     ...(items === undefined ? [] : [ITEM_COMMIT_RULE]),
     `To report that the task requires no changes, ${how.noChange}. This is verified like a change; it is not a way to give up.`,
     ...aboutChanges,
-    `If you changed files, report a commit message: ${how.commit}, optionally followed by a blank line and a body. It describes the whole task, in the style of the repository's log. raft-manager adds no attribution, so if your instructions require such a line in commits, end the message with it. After a follow-up, give none unless it must change.`,
+    `If you changed files, report a commit message: ${how.commit}, optionally followed by a blank line and a body. It describes the whole task, in the style of the repository's log. raft-manager adds no attribution or sign-off, so if your instructions require such a line in commits, end the message with it. After a follow-up, give none unless it must change.`,
   ];
 }
 
