@@ -13,6 +13,8 @@ import { commitOf, gitAt, headRef, type RunPlace, resultBranch } from '#work/git
 import { keptPushOptions, pushSettings } from '#work/git/push-options.ts';
 import { STEP_TIMEOUT_MS } from '#work/worktree/steps/step.ts';
 
+type Repository = Pick<RunPlace, 'repository'>;
+
 interface Push {
   readonly remote: string;
   readonly commit: string;
@@ -41,7 +43,7 @@ export async function commitToPublish(place: RunPlace): Promise<string> {
  *
  * @throws SwarmError BAD_INPUT with a `refusalOf` if the pre-push hook or the remote rejects the push; STOPPED after `signal`.
  */
-export function publish(place: RunPlace, push: Push): Promise<string> {
+export function publish(place: Repository, push: Push): Promise<string> {
   return pushCommit(place, push).catch((error: unknown) => {
     if (!hasKind(error, 'git', 'service')) throw error;
     throw asRefusal(error, areCommitsRefused(error.message) ? 'work' : 'push');
@@ -58,7 +60,7 @@ export function refusalOf({ details }: SwarmError): DeliveryRefusal | undefined 
   return DELIVERY_REFUSALS.find((refusal) => refusal === details.refusal);
 }
 
-async function pushCommit(place: RunPlace, push: Push): Promise<string> {
+async function pushCommit(place: Repository, push: Push): Promise<string> {
   const { commit, confirm, expected, options = [], prePush, ref, remote, signal } = push;
   const lease = expected === undefined ? [] : [`--force-with-lease=${ref}:${expected}`];
   const target = ['--no-follow-tags', ...lease, '--', remote, `${commit}:${ref}`];
@@ -76,7 +78,7 @@ async function pushCommit(place: RunPlace, push: Push): Promise<string> {
  * must be uploaded after the hook has agreed, and before the push.
  */
 async function runPrePush(
-  place: RunPlace,
+  place: Repository,
   target: readonly string[],
   run: Pick<GitRun, 'settings' | 'signal'>,
 ): Promise<void> {

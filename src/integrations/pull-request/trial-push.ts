@@ -12,6 +12,7 @@ import { pushSettings } from '#work/git/push-options.ts';
 import { commitSettingsAt, signingOption } from '#work/git/signing.ts';
 import { withIndexOf } from '#work/git/temporary-index.ts';
 import type { PullRequestPlan } from './port.ts';
+import { publish, refusalOf } from './push.ts';
 
 type Repository = Pick<RunPlace, 'repository'>;
 
@@ -20,6 +21,8 @@ interface TrialPush extends Pick<PullRequestPlan, 'branchPrefix' | 'remote'> {
   readonly parent: string;
   /** `workflow`: the commit adds a workflow that no event starts. */
   readonly change: 'nothing' | 'workflow';
+  /** False skips the user's pre-push hook. */
+  readonly prePush: boolean | undefined;
   readonly signal: AbortSignal | undefined;
   warn(text: string): void;
 }
@@ -31,7 +34,7 @@ const IDLE_WORKFLOW =
   'on: workflow_call\njobs:\n  idle:\n    runs-on: ubuntu-latest\n    steps:\n      - run: "true"\n';
 const MESSAGE = 'chore: test whether raft-manager may push\n\n[skip ci]\n';
 const PUSH = ['push', '--quiet', '--no-verify', '--no-follow-tags', '--recurse-submodules=no'];
-const TIMEOUT_MS = 2 * 60_000;
+const DELETE_TIMEOUT_MS = 2 * 60_000;
 /** The timeout of a dry run, for which a user waits. */
 const DRY_RUN_TIMEOUT_MS = 20_000;
 
@@ -45,20 +48,20 @@ export async function checkWriteAccess(place: Repository, remote: string): Promi
   throw externalError('service', `--pr: cannot push to ${remote}: ${plain(gitReason(output))}\n${remedy}`);
 }
 
-/** Returns git's error if the push fails. @throws SwarmError if git cannot write the commit. */
+/** Pushes as a delivery does, and returns the refusal, if any. @throws SwarmError for any other failure, such as an outage. */
 export async function tryPush(place: Repository, trial: TrialPush): Promise<SwarmError | undefined> {
-  const { remote, signal, warn } = trial;
+  const { prePush, remote, signal, warn } = trial;
   const branch = toRemoteBranch(`raft/trial-${randomBytes(4).toString('hex')}/push`, trial);
   const commit = await writeTrialCommit(place, trial);
-  const args = [...PUSH, '--', remote];
-  const run = { settings: await pushSettings(place), timeoutMs: TIMEOUT_MS };
+  const ref = `refs/heads/${branch}`;
   try {
-    await gitAt(place, [...args, `${commit}:refs/heads/${branch}`], { ...run, signal });
+    await publish(place, { commit, prePush, ref, remote, signal });
   } catch (error) {
-    if (error instanceof SwarmError) return error;
+    if (error instanceof SwarmError && refusalOf(error) !== undefined) return error;
     throw error;
   }
-  const deleted = await gitAt(place, [...args, `:refs/heads/${branch}`], run).catch(ifSwarmError);
+  const run = { settings: await pushSettings(place), timeoutMs: DELETE_TIMEOUT_MS };
+  const deleted = await gitAt(place, [...PUSH, '--', remote, `:${ref}`], run).catch(ifSwarmError);
   if (deleted === undefined) warn(`cannot delete ${branch} in ${remote}; it was only pushed as a test`);
   return undefined;
 }

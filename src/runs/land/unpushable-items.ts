@@ -27,11 +27,10 @@ async function tryWorkflowPush(options: StepOptions): Promise<boolean> {
   const target = plan && (await fetchBase(worktrees, plan, signal));
   if (plan === undefined || target === undefined) return false;
   const error = await tryPush(worktrees, {
-    ...{ change: 'workflow', parent: target.commit, remote: plan.remote, signal },
+    ...{ change: 'workflow', parent: target.commit, prePush: false, remote: plan.remote, signal },
     branchPrefix: await readBranchPrefix(context, settingsOf(context.project, run)),
     warn: (text) => onEvent({ type: 'warning', text }),
   });
-  if (error !== undefined && error.kind !== 'git') throw error;
   return error !== undefined && isWorkflowRefused(error.message);
 }
 

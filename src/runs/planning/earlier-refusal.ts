@@ -1,10 +1,11 @@
 /**
  * Keeps a night from planning after a refused delivery that it cannot repeat: the run is unfinished, or only our comment on
  * an issue tells of it, as in a fresh clone. A trial push shows whether pushes are accepted by now. Nothing shows that for
- * pull requests, so a maintainer says it, with any news on one of those issues.
+ * pull requests, or if the trial's own message is refused. A maintainer then says it, with any news on one of those issues.
  */
 
-import { reworded, SwarmError } from '#base/errors/errors.ts';
+import { SwarmError } from '#base/errors/errors.ts';
+import { isMessageRefused } from '#base/shell/git-errors.ts';
 import { present } from '#base/values/present.ts';
 import { type ProjectKeys, wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { stopsNights } from '#domain/run/run-result.ts';
@@ -31,18 +32,23 @@ export async function checkEarlierRefusal(records: IssueRecords, request: GoalRe
   const [first] = refused;
   if (first === undefined || !wantsPullRequest(request, keys)) return;
   const fact = `nothing was planned, because the work on #${first.number} could not be delivered`;
+  const hasNews = refused.some(({ state }) => state === 'ready');
   if (first.refusal === 'request') {
-    if (refused.some(({ state }) => state === 'ready')) return;
+    if (hasNews) return;
     const next = first.run ? `see "raft-manager runs show ${first.run.id}"` : `comment on #${first.number}`;
     throw new SwarmError('WRONG_STATE', `${fact}: GitHub refused its pull request; once that is allowed, ${next}`);
   }
-  const { into = keys.into, signal } = request;
+  const { into = keys.into, prePush, signal } = request;
   const forge = await findForge({ ...place, forge: keys.forge });
   const { commit } = await fetchTarget(place, { ...forge, base: into }, present({ signal, warn }));
   const trial = { parent: commit, remote: forge.remote, branchPrefix: keys.branchPrefix, signal, warn };
-  const error = await tryPush(place, { ...trial, change: 'nothing' });
+  const error = await tryPush(place, { ...trial, change: 'nothing', prePush });
   if (error === undefined) return;
-  if (error.kind !== 'git') throw reworded(error, `${fact}: ${error.message}`);
-  const lines = [`${fact}, and ${forge.remote} still refuses a push: ${error.message}`, ...PUSH_REMEDIES];
-  throw new SwarmError('WRONG_STATE', [...lines, 'the next night then goes on by itself'].join('\n'));
+  const isInconclusive = isMessageRefused(error.message);
+  if (isInconclusive && hasNews) return;
+  const remedies = isInconclusive
+    ? [`a rule for messages may refuse only the trial; once the work can be pushed, comment on #${first.number}`]
+    : [...PUSH_REMEDIES, 'the next night then goes on by itself'];
+  const refusal = `${fact}, and a trial push to ${forge.remote} was refused too: ${error.message}`;
+  throw new SwarmError('WRONG_STATE', [refusal, ...remedies].join('\n'));
 }

@@ -32,6 +32,8 @@ export interface GoalRequest extends PlanningKeys {
   readonly pr?: boolean;
   /** Whether that pull request includes the commits of the checkout, so that the planner reads them. */
   readonly withBase?: boolean;
+  /** False if the run will skip the user's pre-push hook, so that a trial push does too. */
+  readonly prePush?: boolean;
   /** Whether each issue will get a pull request, which lowers `limit`. Default: the project's key. */
   readonly prPerItem?: boolean;
   /** Whether the run starts as soon as it is planned. It then needs a test command, and a sandbox if its agents do. */

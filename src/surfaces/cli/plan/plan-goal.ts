@@ -39,9 +39,10 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   if (checks === undefined) return;
   const into = await targetOf(file.invocation);
   const keys = pickFields(keysOf('plan'), present({ ...given, ...checks, into }));
-  const { from, issue, label, limit, notify, prPerItem, trustLabel, withBase } = given;
+  const { from, issue, label, limit, notify, prePush, prPerItem, trustLabel, withBase } = given;
   const pr = wantsPullRequest(given) ?? (given.into === false ? false : undefined);
-  const request = present({ goal, from, issue, label, limit, notify, pr, prPerItem, trustLabel, withBase, ...keys });
+  const delivery = { notify, pr, prePush, prPerItem, withBase };
+  const request = present({ goal, from, issue, label, limit, trustLabel, ...delivery, ...keys });
   const claims: (() => void)[] = [];
   let night: NightStart | undefined;
   const beforePlanning = await nightBeforePlanning(file.invocation, (begun) => {

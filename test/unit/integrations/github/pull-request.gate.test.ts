@@ -135,9 +135,17 @@ test('a trial push leaves no branch, and a dry run finds a login that may not wr
   mkdirSync(`${folder}/remote.git/hooks`, { recursive: true });
   const rule = '#!/bin/sh\n! git diff --name-only main $3 | grep workflows';
   writeFileSync(`${folder}/remote.git/hooks/update`, rule, { mode: 0o755 });
-  const trial = { parent: repository.git('rev-parse', 'main'), remote: 'origin', signal: undefined, warn: expect.fail };
+  const parent = repository.git('rev-parse', 'main');
+  const trial = { parent, prePush: true, remote: 'origin', signal: undefined, warn: expect.fail };
   expect(await tryPush(place, { ...trial, change: 'nothing' })).toBeUndefined();
   expect((await tryPush(place, { ...trial, change: 'workflow' }))?.message).toContain('.github/workflows/');
+  mkdirSync(`${repository.top}/.git/hooks`, { recursive: true });
+  writeFileSync(`${repository.top}/.git/hooks/pre-push`, '#!/bin/sh\nexit 1', { mode: 0o755 });
+  expect((await tryPush(place, { ...trial, change: 'nothing' }))?.message).toContain('--no-pre-push');
+  expect(await tryPush(place, { ...trial, change: 'nothing', prePush: false })).toBeUndefined();
+  writeFileSync(`${folder}/remote.git/hooks/update`, '#!/bin/sh\necho fatal error in commit_refs; exit 1');
+  const outage = tryPush(place, { ...trial, change: 'nothing', prePush: false });
+  await expect(outage, 'an outage is no refusal').rejects.toMatchObject({ code: 'UNAVAILABLE' });
   await checkWriteAccess(place, 'origin');
   expect(repository.in(`${folder}/remote.git`, 'for-each-ref', '--format=%(refname)')).toBe('refs/heads/main');
   repository.git('config', 'remote.origin.receivepack', 'echo Permission to acme/app.git denied to me. >&2; false');

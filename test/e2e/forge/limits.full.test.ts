@@ -1,0 +1,69 @@
+import { expect, test } from 'vitest';
+import { FollowedProject } from '../../support/forge/followed-project.ts';
+import { nights } from '../../support/forge/item-nights.ts';
+
+const BOTH = ['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102'];
+
+test('after a refusal by the pre-push hook no night plans, with or without the run, until one skips the hook', async () => {
+  const { it, listOpen, model, night, project } = await nights([''], '--pr');
+  it.hook(`${it.repository.top}/.git`, 'pre-push', 'exit 1');
+  await night();
+  model.issues.push({ number: 102, body: '' });
+  project.write('calls', '');
+  for (const more of [[], ['--dir', `${project.folder}/fresh`]]) {
+    const { exitCode, stderr } = await night(...more);
+    expect([exitCode, project.read('calls')], stderr).toEqual([1, '']);
+    expect(stderr).toContain('--no-pre-push skips it');
+  }
+  const { stderr } = await night('--no-pre-push');
+  expect(listOpen(), stderr).toEqual(BOTH);
+});
+
+test('a rule for messages that refuses only the trial push stops a fresh clone until there is news', async () => {
+  const { it, listOpen, model, night, project } = await nights([''], '--pr');
+  it.hook(it.bare, 'update', 'exit 1');
+  await night();
+  const rule = 'echo "Commit message must match a given regex pattern: ^Add"; exit 1';
+  it.hook(it.bare, 'update', `git log -1 --format=%s $3 | grep -q ^Add || { ${rule}; }`);
+  model.issues.push({ number: 102, body: '' });
+  const fresh = ['--dir', `${project.folder}/fresh`];
+  expect((await night(...fresh)).stderr).toContain('comment on #101');
+  model.issues[0].comments.push(['ann', 'Pushes are allowed now.', '2999-01-01T00:00:00Z']);
+  const { stderr } = await night(...fresh);
+  expect(listOpen(), stderr).toEqual(['#101 #102 CHANGELOG.md item-101 item-102']);
+});
+
+test('a detached night first repeats a refused delivery', async () => {
+  const { it, listOpen, model, night, plan, project } = await nights([''], '--pr');
+  it.hook(it.bare, 'update', 'exit 1');
+  await night();
+  it.hook(it.bare, 'update', '');
+  model.issues.push({ number: 102, body: '' });
+  const planned = await project.run(plan().filter((word) => !['--run', '--agents', '1', '--pr'].includes(word)));
+  expect(planned.stdout, planned.stderr).toContain('the plan is in plan.yaml');
+  const started = await project.run(['run', 'plan.yaml', '--agents', '1', '--pr', '--detach']);
+  const { stdout } = await project.run(['runs', 'watch']);
+  expect(listOpen(), started.stderr + stdout).toEqual(BOTH);
+});
+
+test('a template is left blank if its model might not answer within the time limit', async () => {
+  const { model, night, pullOf } = await nights([''], '--pr');
+  model.template = '## Why';
+  const { stderr, stdout } = await night('--time-limit', '4m');
+  expect(stdout + stderr).toContain('left blank: the time limit is near');
+  expect(pullOf(101).body).toMatch(/^## Why\n+<!--/);
+});
+
+test.each([
+  { what: 'an outage of the remote', said: 'echo Internal Server Error; exit 1', more: [], pulls: 0 },
+  { what: '--follow', said: '', more: ['--follow'], pulls: 1 },
+])('the time limit ends $what', async ({ more, pulls, said }) => {
+  const it = await FollowedProject.open();
+  it.hook(it.bare, 'update', said);
+
+  const startedAt = Date.now();
+  const { stderr, stdout } = await it.project.run(it.runArguments(...more, '--time-limit', '40s'));
+  expect(Date.now() - startedAt).toBeLessThan(45_000);
+  const [{ result }] = await it.runs();
+  expect([it.model.pulls.length, result?.refusal], stdout + stderr).toEqual([pulls, undefined]);
+});
