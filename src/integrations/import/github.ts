@@ -51,6 +51,11 @@ export interface SelectedIssues extends Pick<GithubSource, 'issues' | 'permissio
 export type ProposedIssues = ReadonlyMap<number, string | undefined>;
 export type ProposalReader = (read: SelectedIssues) => Promise<ProposedIssues>;
 
+/** The labels in the values of `--label`. `gh` takes a comma for the end of one. */
+export function splitLabels(values: readonly string[] = []): readonly string[] {
+  return values.flatMap((names) => names.split(','));
+}
+
 /** Reads issues, and turns them into items. @throws SwarmError as `readSelectedIssues` */
 export async function readGithub(
   gh: Tool,
@@ -103,11 +108,11 @@ export async function readSelectedIssues(
 /** Turns issues into items, without those that are `proposed`, untrusted or linked to an open pull request. */
 export function toGithubSource(read: SelectedIssues, proposed: ProposedIssues): GithubSource {
   const { issues, permissions, repository, selection, wanted, warnings } = read;
-  const { label: labels = [], numbers, repo, trustedLabels = [], whyNoVouching } = selection;
+  const { numbers, repo, trustedLabels = [], whyNoVouching } = selection;
   const context = {
     path: repository.path,
     repo,
-    labels,
+    labels: splitLabels(selection.label),
     named: new Set(numbers),
     wanted,
     proposed,

@@ -3,7 +3,7 @@
 import { sha256Of } from '#base/shell/digest.ts';
 import type { IssueActivity } from '#domain/item/issue-mark.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
-import type { SelectedIssues } from '../import/github.ts';
+import { type SelectedIssues, splitLabels } from '../import/github.ts';
 import { fetchIssues, type Issue, nodesOf } from '../import/github-issues.ts';
 import { sourceOfIssue } from '../import/github-repository.ts';
 import { listShownComments } from '../import/github-trust.ts';
@@ -57,7 +57,7 @@ export function listNeededIssues(
 function toActivity(issue: Issue, read: SelectedIssues): IssueActivity {
   const { body, closedAt, events, state, stateReason, timelineItems, title } = issue;
   const { permissions, repository, selection } = read;
-  const selecting = selection.label?.flatMap((names) => names.toLowerCase().split(',')) ?? [];
+  const selecting = splitLabels(selection.label).map((name) => name.toLowerCase());
   const trusted = listShownComments(issue).filter((comment) => permissions.canWrite(comment));
   return {
     text: sha256Of(`${title}\n${body}`).slice(0, 16),

@@ -8,7 +8,7 @@ import { counted, listText, oneLine, shortened } from '#base/values/text.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import { ownPullsIn } from '#integrations/forges.ts';
-import { readSelectedIssues } from '#integrations/import/github.ts';
+import { readSelectedIssues, splitLabels } from '#integrations/import/github.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
 import { overridingRepository } from '#integrations/pull-request/remotes.ts';
 import { claimIssues, type IssueClaim, type IssuePlanning, lockSelection } from '#swarm/data-dir/plannings.ts';
@@ -79,8 +79,7 @@ async function selectBacklog(
   const { goal = '', issue: named = [], label = [], runOptions, signal, trustLabel } = request;
   const { cwd, extended, warn } = context;
   const gh = toolNamed('gh', cwd, { ...present({ signal }), onRetry: warn });
-  // `gh` takes a comma for the end of a label.
-  const labels = label.flatMap((names) => names.split(','));
+  const labels = splitLabels(label);
   const trustedLabels = trustLabel ? labels : [];
   const planning = { ...request, ...context };
   const whyNoVouching = await whyNoStrangers(planning);

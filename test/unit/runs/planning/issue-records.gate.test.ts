@@ -1,6 +1,7 @@
 /** The rules for an issue's standing that `weeks.gate.test.ts` does not reach, and what the user is told. */
 import { expect, test } from 'vitest';
 import { listIssueTries } from '#domain/item/issue-try.ts';
+import { readSelectedIssues, toGithubSource } from '#integrations/import/github.ts';
 import { readRejectedIssues } from '#integrations/issues/open-proposals.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
@@ -241,6 +242,13 @@ test.each([
   const { lines, numbers } = await it.plan({ isFresh: true });
   expect(numbers.includes(1)).toBe(isTaken);
   expect(lines.join('\n')).toContain(line);
+});
+
+test('each label of a list with commas is checked on the issue', async () => {
+  const { model } = new IssueNights(2);
+  model.issues[0].labels.bug = ['me', 1];
+  const read = await readSelectedIssues(ghOf(model), { numbers: [], label: ['ready,bug'], fields: ['labels'] });
+  expect(toGithubSource(read, new Map()).leftOut).toMatchObject([{ key: '2', why: 'has lost the label "bug"' }]);
 });
 
 test('a clone that has added to one issue of a pull request reads the others from its history', async () => {
