@@ -40,9 +40,10 @@ export interface GoalRequest extends PlanningKeys {
   readonly willRun?: boolean;
   /**
    * Whether issues get comments before any run starts: the answers of a planner that writes no plan, and those that an earlier
-   * night has failed to write. Only for a run with a pull request that the user has confirmed already.
+   * night has failed to write. Only for a run with a pull request that the user has confirmed already. Without it, a later
+   * night writes them. False is `--no-comment`, which forbids that too.
    */
-  readonly comment?: boolean;
+  readonly comment?: boolean | undefined;
   /** Where the run will send notifications. With `willRun`, a planner that finds no work sends one. Default: the project's key. */
   readonly notify?: string;
   /** The executor of the tasks, which the file then names. Default: the installed client. */

@@ -124,6 +124,17 @@ test('--no-comment holds for a later landing and a later night, which writes onl
   expect([listOpen().length, ...model.issues.map(({ comments = [] }) => comments.length)]).toEqual([1, 0, 0, 0, 1]);
 });
 
+test('`land` writes a comment that the run has failed to write, except with --no-comment', async () => {
+  const { it, model, night, project } = await nights(['', 'Ask']);
+  model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
+  await night();
+  model.jobPermissions = undefined;
+  const [{ id }] = await it.runs();
+  await project.run(['land', id, '--no-comment']);
+  expect(model.issues[1].comments).toBeUndefined();
+  expect((await project.run(['land', id])).stderr).toContain('commented on #102');
+});
+
 test('a pull request that follows a refusal lets a fresh clone plan again', async () => {
   const { it, listOpen, model, night, project } = await nights([''], '--pr');
   const message = 'GitHub Actions is not permitted to create or approve pull requests';

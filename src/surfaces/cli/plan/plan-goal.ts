@@ -49,7 +49,7 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
     night = begun;
   });
   // Only a night that the user has confirmed, and that opens pull requests, has `beforePlanning`.
-  const comment = beforePlanning !== undefined && given.comment !== false;
+  const comment = given.comment === false ? false : beforePlanning && true;
   const planning: GoalRequest = { ...request, beforePlanning, comment, onClaim: (release) => claims.push(release) };
   try {
     await (given.run ? planAndRun(planning, file, () => night) : planAndSave(planning, file));
