@@ -66,6 +66,9 @@ export function pullSummary(status: FollowStatus): string {
   return [mergeText(status), checks, comments && `comments: ${comments}`].filter((part) => part).join('; ');
 }
 
+/** The heading of the open pull requests in the report of a night. */
+export const EARLIER_PULLS_HEADING = 'Pull requests of earlier nights that wait for a review';
+
 /** Whether nothing is under way, so that the status is worth a notification. */
 export function isFollowSettled({ checks, comments, state }: FollowStatus): boolean {
   if (state !== 'following') return state !== 'stopped';

@@ -8,6 +8,7 @@ import { BASE_FAILS } from '#domain/queue/queue-record.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
 import type { RunState } from '#domain/run/run.ts';
 import { holdWords } from '#swarm/client/account-holds.ts';
+import { pullSummary } from '#views/follow.ts';
 import { nameItem } from '#views/item-names.ts';
 
 /** What an open item of a backlog asks the user. */
@@ -31,6 +32,13 @@ export interface RunEnd {
   readonly questions?: readonly Question[];
   /** The addresses of the run's pull requests. Absent if there are none. */
   readonly pullRequests?: readonly string[];
+  /** The pull requests of earlier nights that wait for a review. Absent if there are none. */
+  readonly earlierPulls?: readonly Readonly<Record<'summary' | 'url', string>>[];
+}
+
+/** What a notification says of open pull requests. It lacks the reason, which may have the output of a hook. Undefined for none. */
+export function toWaitingPulls(pulls: readonly FollowStatus[] = []): RunEnd['earlierPulls'] {
+  return pulls.length === 0 ? undefined : pulls.map((pull) => ({ url: pull.url, summary: pullSummary(pull) }));
 }
 
 /** The questions of open items. Undefined if there are none. */
@@ -96,7 +104,7 @@ export function messageFor(run: string, events: readonly Notification[], now: nu
 }
 
 /** The lines below the end of a run: its first questions and pull requests. Each link has a line of its own. */
-function listDetails({ pullRequests = [], questions = [] }: RunEnd): readonly string[] {
+function listDetails({ earlierPulls = [], pullRequests = [], questions = [] }: RunEnd): readonly string[] {
   const first = (entries: readonly (readonly string[])[]): readonly string[] => [
     ...entries.slice(0, MAX_LINES).flat(),
     ...(entries.length > MAX_LINES ? [`… ${entries.length - MAX_LINES} more`] : []),
@@ -105,7 +113,12 @@ function listDetails({ pullRequests = [], questions = [] }: RunEnd): readonly st
     plain(`${nameItem(item)} asks: ${text}`),
     ...(url === undefined ? [] : [url]),
   ]);
-  return [...first(asked), ...first(pullRequests.map((url) => [plain(url)]))];
+  const waiting = earlierPulls.map(({ summary, url }) => [`still waits for a review: ${summary}`, plain(url)]);
+  return [...first(asked), ...first([...pullRequests.map((url) => [plain(url)]), ...waiting])];
+}
+
+function listUrls({ earlierPulls = [], pullRequests = [], questions = [] }: RunEnd): readonly string[] {
+  return [...pullRequests, ...[...earlierPulls, ...questions].flatMap(({ url }) => url ?? [])];
 }
 
 /** Discord's limit, the lowest among chat services. Counted in UTF-16 code units, which are never fewer than characters. */
@@ -123,9 +136,7 @@ const PLAIN_LINK = /^https?:\/\/[\w.:/-]{1,140}$/;
  */
 export function forWebhook({ events, text, title }: Message): Message {
   const lines = text.split('\n');
-  const urls = events.flatMap((event) =>
-    event.type === 'run-ended' ? [...(event.pullRequests ?? []), ...(event.questions ?? []).map(({ url }) => url)] : [],
-  );
+  const urls = events.flatMap((event) => (event.type === 'run-ended' ? listUrls(event) : []));
   const links = lines.filter((line) => urls.includes(line) && PLAIN_LINK.test(line));
   // Less two backticks and a line break.
   const limit = Math.floor((MAX_TEXT_CHARS - links.join('\n').length) / (lines.length - links.length)) - 3;

@@ -36,20 +36,17 @@ async function careForPulls(night: Night, context: RunContext): Promise<NightSta
   return careForEarlierPulls({ ...night, signal }, context);
 }
 
-/** The report of a run. That of a night also has the state of the open pull requests of earlier ones. */
-export type NightReport = RunReport & { readonly earlierPulls?: NightStart['pulls'] };
-
 interface NightRun extends Omit<Night, 'planRun'> {
   /** Set if a caller waits for the start of the run. The earlier pull requests then come last, with what the run leaves of the budget. */
   readonly isDetached?: boolean;
-  /** Hosts the run with these limits. */
-  execute(budget: UsageLimits): Promise<RunReport>;
+  /** Hosts `run` with these limits. */
+  execute(run: PlannedRun, budget: UsageLimits): Promise<RunReport>;
 }
 
 /** Hosts any run. If it is a night that `plan` has not begun, it is begun here. Both parts share one budget. */
-export async function hostNight(run: PlannedRun, options: NightRun, context: RunContext): Promise<NightReport> {
+export async function hostNight(run: PlannedRun, options: NightRun, context: RunContext): Promise<RunReport> {
   const { budget, execute, isDetached, signal, trial } = options;
-  if (run.night === undefined && !isNewNight(run)) return execute(budget);
+  if (run.night === undefined && !isNewNight(run)) return execute(run, budget);
   const [limits, night] = [limitsAtStart(run, budget), { ...options, planRun: async () => run }];
   const stopTrial = async (error: unknown): Promise<never> => {
     await trial?.stop();
@@ -57,7 +54,7 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
   };
   if (run.night === undefined && isDetached) {
     await deliverEarlierWork(night, context).catch(stopTrial);
-    const report = await execute(budget);
+    const report = await execute(run, budget);
     if (signal.aborted || report.run.state === 'interrupted' || report.run.state === 'cancelled') return report;
     const { pulls } = await careForPulls({ ...night, used: budgetedUsage(report.run) }, context);
     return { ...report, earlierPulls: pulls };
@@ -67,6 +64,6 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
     if (signal.aborted) throw new SwarmError('STOPPED', 'interrupted; no new work was started');
     return begun;
   };
-  const { pulls, usage } = run.night ?? (await begin().catch(stopTrial));
-  return { ...(await execute(isNothing(usage) ? budget : limitsLeft(limits, usage))), earlierPulls: pulls };
+  const begun = run.night ?? (await begin().catch(stopTrial));
+  return execute({ ...run, night: begun }, isNothing(begun.usage) ? budget : limitsLeft(limits, begun.usage));
 }

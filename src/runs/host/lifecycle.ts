@@ -85,7 +85,8 @@ export async function executeRun(
       },
     }).finally(() => host.onEvent({ type: 'stopped' }));
     await trial?.stop();
-    const report = { ...hosted, ...(reportFile !== undefined && { page: { file: reportFile, openFilter } }) };
+    const page = reportFile === undefined ? undefined : { file: reportFile, openFilter };
+    const report = { ...hosted, ...present({ earlierPulls: run.night?.pulls, page }) };
     saveRunCosts(folder, report.tasks.flatMap(spendingOf));
     await tellIssues(run, report, { ...context, signal: withinTimeLimit(stop.signal, context.timeLimit, endTimeOf) });
     if (hasEnded(report.run.state)) await releaseRun(folder, context, { keep });

@@ -4,10 +4,11 @@ import { elapsed } from '#base/values/duration.ts';
 import { present } from '#base/values/present.ts';
 import { hasState } from '#domain/item/item-state.ts';
 import { isActive } from '#domain/run/completion.ts';
+import type { FollowStatus } from '#domain/run/follow.ts';
 import { listPullRequests, type RunJson } from '#domain/run/run.ts';
 import { countsText, noTasks, type StateCounts, type TaskJson, type TaskState } from '#domain/task/task.ts';
 import { addUsage, NO_USAGE, type Usage } from '#domain/task/usage.ts';
-import { type RunEnd, toQuestions } from '#integrations/notifications/message.ts';
+import { type RunEnd, toQuestions, toWaitingPulls } from '#integrations/notifications/message.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import { costUsdOf } from '#views/cost-rows.ts';
 import { goalHeadline } from '#views/goal-report.ts';
@@ -33,6 +34,8 @@ export interface RunReport {
   readonly exhausted: string | null;
   /** Where the merged work is. Present for a run in worktrees. */
   readonly landing?: Landing;
+  /** The pull requests of earlier nights that are still open. Present for a night. */
+  readonly earlierPulls?: readonly FollowStatus[];
   /** The diffs of the merged tasks. Present for a run in worktrees that has a `page`. */
   readonly changes?: RunChanges;
   /** The path to which the caller is to write the HTML report, and the filter for its content. */
@@ -115,6 +118,7 @@ export function endOf(report: RunReport): RunEnd {
     state: run.state,
     summary: `${outcomeOf(report)}${suffix}${setup}${stop}`,
     ...present({ questions, pullRequests: urls.length === 0 ? undefined : urls }),
+    ...present({ earlierPulls: toWaitingPulls(report.earlierPulls) }),
   };
 }
 

@@ -96,7 +96,7 @@ export interface PlannedRun {
   readonly storedLimits?: UsageLimits;
   /** Where the file sends notifications. */
   readonly notify?: string;
-  /** Present if `plan` has begun the night before it planned this run. */
+  /** Present if this run is the new work of a night that has begun. */
   readonly night?: NightStart;
   /** The value of `--compact-etcd`. */
   readonly retentionMs?: Millis;

@@ -10,6 +10,7 @@ import type { FollowOptions } from '#runs/follow/start.ts';
 import { detachRun, UNATTENDED } from '#runs/host/detach.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
 import { tryPlan } from '#runs/host/plan-trial.ts';
+import type { RunReport } from '#runs/host/report.ts';
 import type { RunHost, RunOptions } from '#runs/host/run-options.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
@@ -50,6 +51,8 @@ export async function openHosting(options: HostingOptions): Promise<Hosting> {
 /** The project of one run, and the executions of that run in this process. */
 export class Hosting {
   readonly context: RunContext;
+  /** Those of the report of a night, once that has stopped in this process. The log does not have them. */
+  earlierPulls: RunReport['earlierPulls'];
   readonly #location: 'here' | 'detached';
   /** Two overlap while one stops its workers and the next waits for the lock. They never reject. */
   readonly #executions = new Set<Promise<void>>();
@@ -102,10 +105,12 @@ export class Hosting {
         resolveId(event.runId);
       };
       const host = { ...this.#host(onEvent), trial };
-      const execute = (budget: RunOptions['budget']) => executeRun(run, { ...options, budget }, host, this.context);
+      const execute = (begun: PlannedRun, budget: RunOptions['budget']) =>
+        executeRun(begun, { ...options, budget }, host, this.context);
       const execution: Promise<void> = hostNight(run, { ...host, budget: options.budget, execute }, this.context)
-        .then(async ({ page, run: { id, key }, toFollow }) => {
+        .then(async ({ earlierPulls, page, run: { id, key }, toFollow }) => {
           if (page !== undefined) this.context.warn(`${page.file} is not updated while a program hosts the run`);
+          this.earlierPulls ??= earlierPulls;
           resolveId(id);
           if (toFollow !== undefined) await this.follow(key, toFollow);
         })

@@ -127,6 +127,8 @@ export interface RunOutcome extends RunStatus {
    * land, if any, did not fail.
    */
   readonly succeeded: boolean;
+  /** The pull requests of earlier nights that wait for a review. Present for a night that this process has hosted. */
+  readonly earlierPulls?: readonly FollowStatus[];
 }
 
 /** An event of `Run.events`. */

@@ -6,7 +6,7 @@ import { plain } from '#base/shell/plain-text.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
 import { present } from '#base/values/present.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
-import { hostNight, type NightReport } from '#runs/follow/night.ts';
+import { hostNight } from '#runs/follow/night.ts';
 import { detachRun } from '#runs/host/detach.ts';
 import type { HostedTrial } from '#runs/host/detached-trial.ts';
 import { executeRun } from '#runs/host/lifecycle.ts';
@@ -86,7 +86,7 @@ export async function startShownRun(
           ...host,
           budget: options.budget,
           trial,
-          execute: (budget) => executeRun(run, { ...options, budget }, { ...host, trial }, context),
+          execute: (begun, budget) => executeRun(begun, { ...options, budget }, { ...host, trial }, context),
         },
         context,
       ),
@@ -129,7 +129,7 @@ async function followAfter(report: RunReport, { context, flags }: Invocation): P
 export async function hostInTerminal(
   run: PlannedRun,
   invocation: Invocation,
-  execute: (host: RunHost) => Promise<NightReport>,
+  execute: (host: RunHost) => Promise<RunReport>,
 ): Promise<RunReport> {
   let swarm: SwarmFolder | undefined;
   let runId = run.name;
@@ -166,7 +166,7 @@ export async function hostInTerminal(
   }
 }
 
-async function printReport(report: NightReport, { context, flags }: Invocation): Promise<void> {
+async function printReport(report: RunReport, { context, flags }: Invocation): Promise<void> {
   const { file, id } = report.run;
   const options = {
     command: ownCommand(),

@@ -10,6 +10,7 @@ import { type HostRequest, reportFailure } from '#runs/host/detached-process.ts'
 import { awaitRunAfterTrial, type TrialJob } from '#runs/host/detached-trial.ts';
 import type { RunHost } from '#runs/host/run-options.ts';
 import { planFollowing, planTakeover, type TakeoverJob } from '#runs/machines/takeover.ts';
+import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import { followInTerminal } from '../follow-in-terminal.ts';
@@ -38,8 +39,12 @@ export function defineRunHost(command: Command): void {
       return;
     }
     const { run, toFollow } = await hostInTerminal(job.run, { context, flags: { verbose: true } }, (host) => {
-      const execute = (budget: UsageLimits) =>
-        hostDetached({ ...job, options: { ...job.options, budget } }, { ...host, trial: job.trial }, context);
+      const execute = (begun: PlannedRun, budget: UsageLimits) =>
+        hostDetached(
+          { ...job, run: begun, options: { ...job.options, budget } },
+          { ...host, trial: job.trial },
+          context,
+        );
       const night = { ...host, budget: job.options.budget, execute, isDetached: true, trial: job.trial };
       return hostNight(job.run, night, context);
     });

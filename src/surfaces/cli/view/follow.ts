@@ -3,7 +3,14 @@
 import { plain, plainLines } from '#base/shell/plain-text.ts';
 import type { CheckState, CommentState, FollowItems, FollowStatus } from '#domain/run/follow.ts';
 import type { RunJson } from '#domain/run/run.ts';
-import { followStateText, ITEM_TEXTS, itemCountsText, mergeText, pullSummary } from '#views/follow.ts';
+import {
+  EARLIER_PULLS_HEADING,
+  followStateText,
+  ITEM_TEXTS,
+  itemCountsText,
+  mergeText,
+  pullSummary,
+} from '#views/follow.ts';
 import { wholeCostLines } from './costs.ts';
 import { section } from './task-record.ts';
 
@@ -38,7 +45,7 @@ export function earlierPullLines(pulls: readonly FollowStatus[] = []): readonly 
     `${plain(pull.url)}  ${pullSummary(pull)}`,
     ...(pull.reason === '' ? [] : plainLines(pull.reason).map((line) => `  ${line}`)),
   ]);
-  return section('pull requests of earlier nights that wait for a review', lines);
+  return section(EARLIER_PULLS_HEADING.toLowerCase(), lines);
 }
 
 /** The lines that are printed at the end of `runs follow`, and of a run with `--follow`. */

@@ -12,6 +12,7 @@ import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { judgeApprovals } from '#views/approvals.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
 import { endingLines } from '#views/evidence-text.ts';
+import { EARLIER_PULLS_HEADING, pullSummary } from '#views/follow.ts';
 import { goalTitle, reproducedFaults } from '#views/goal-report.ts';
 import { withItemNamesIn } from '#views/item-names.ts';
 import { reportSections } from '#views/report.ts';
@@ -56,6 +57,7 @@ export function runPage(run: RunPage): string {
 ${result.length === 0 ? undefined : html`<ul>${result}</ul>`}
 </header>
 ${message.map(sectionMarkup)}
+${earlierPullSection(run)}
 ${reviewSection(tasks)}
 ${message.length === 0 ? report : html`<details><summary>Every item and finding</summary>${report}</details>`}
 ${span === undefined ? undefined : agentSection(tasks, span)}
@@ -121,6 +123,11 @@ function periodText({ from, to }: Span): string {
   const [start, end] = [momentOf(from), momentOf(to)];
   if (start === end) return start;
   return `${start} to ${dayOf(from) === dayOf(to) ? end.slice(-5) : end}`;
+}
+
+function earlierPullSection({ earlierPulls = [] }: RunPage): Markup | undefined {
+  const items = earlierPulls.map((pull) => ({ label: pull.url, text: pullSummary(pull), notes: [pull.reason] }));
+  return items.length === 0 ? undefined : sectionMarkup({ heading: EARLIER_PULLS_HEADING, items });
 }
 
 const numbers = new Intl.NumberFormat('en');

@@ -71,6 +71,7 @@ test('the end of a run has its questions, and links only to its issues and pull 
     summary: 'over',
     ...present({ questions }),
     pullRequests,
+    earlierPulls: [{ url: `${PULL}0`, summary: 'checks: 1 awaiting approval' }],
   } as const;
   expect(forWebhook(messageFor('r', [end], 0)).text.split('\n')).toEqual([
     'run finished: over',
@@ -79,6 +80,8 @@ test('the end of a run has its questions, and links only to its issues and pull 
     'APP-7 asks: Which fee?',
     PULL,
     '`https:\u200B//x.test/‹!channel›`',
+    'still waits for a review: checks: 1 awaiting approval',
+    `${PULL}0`,
   ]);
 });
 
@@ -91,6 +94,7 @@ test("a hundred long questions and links fit Discord's limit", () => {
     summary: '',
     questions,
     pullRequests: Array(100).fill(url),
+    earlierPulls: Array(100).fill({ url, summary: '' }),
   } as const;
   const { text } = forWebhook(messageFor('r', [...eventsSaying('*'.repeat(3_000)).slice(0, 3), end], 0));
   expect(text.length).toBeLessThanOrEqual(2_000);
