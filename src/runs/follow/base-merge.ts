@@ -6,6 +6,7 @@ import type { TaskSpec } from '#domain/commands/command.ts';
 import type { PullRequestState } from '#integrations/forge.ts';
 import { publish } from '#integrations/pull-request/push.ts';
 import type { RunPlace } from '#work/git/place.ts';
+import { withDisposablePlace } from '#work/worktree/planning-checkout.ts';
 import { mergeNeighbours } from '#work/worktree/result/commit-copies.ts';
 import type { NamedRun } from '../project/run.ts';
 import { readResultWork } from '../result/result-work.ts';
@@ -20,21 +21,26 @@ interface BaseMerge {
   readonly signal: AbortSignal;
 }
 
+type Outcome = 'merged' | 'needless' | 'needs-agent';
+
 /**
  * Merges the base into a pull request of `run` that conflicts, verifies the merge and pushes it. It `needs-agent` if their
  * changes are not independent, or if `verify` fails.
  *
  * @throws SwarmError as `publish` and `verifyCommit`; BAD_INPUT if a variable of `verify` is missing.
  */
-export async function mergeBaseInto(
-  run: PullOrigin,
-  { place: given, pull, remote, signal }: BaseMerge,
-): Promise<'merged' | 'needless' | 'needs-agent'> {
+export async function mergeBaseInto(run: PullOrigin, merge: BaseMerge): Promise<Outcome> {
+  const { place, pull, signal } = merge;
+  const root = (await readOrigin(run)).settings.worktrees?.root ?? place.root;
+  // The run of the pull request has ended or is missing, so it would not remove the checkouts.
+  const request = { commit: pull.head, repository: place.repository, root, signal, warn: run.context.warn };
+  return withDisposablePlace(request, (own) => mergeAndPush(run, { ...merge, place: own }));
+}
+
+async function mergeAndPush(run: PullOrigin, { place, pull, remote, signal }: BaseMerge): Promise<Outcome> {
   const { base, branch, head } = pull;
   const { settings, standIns } = await readOrigin(run);
   const { roster, worktrees } = settings;
-  // The clone may lack the result branch, at which a checkout would otherwise start.
-  const place = { ...given, head, root: worktrees?.root ?? given.root };
   const message = `Merge branch '${base.name}' into ${branch}\n`;
   const merge = await mergeNeighbours(place, { base: base.commit ?? head, head, message });
   // GitHub finds conflicts that git does not, because it ignores merge drivers.
