@@ -13,6 +13,7 @@ import { pullNumberIn } from '../import/proposal.ts';
 import type { Tool } from '../import/tool.ts';
 import { listNamedIssues } from '../issues/references.ts';
 import { listPullTries, mayHaveLostRecord } from '../pull-request/described-tries.ts';
+import { splitDescription } from '../pull-request/description.ts';
 import { commentsOf } from './comments.ts';
 import { readEarlierVersions } from './description-history.ts';
 import { COMMENTS, REVIEWS, THREAD_COMMENTS } from './queries.ts';
@@ -25,6 +26,8 @@ export interface PastPull extends PastPullFacts {
   /** Its description, and what it says about issues. Both are empty unless it is trusted. */
   readonly body: string;
   readonly tries: readonly IssueTry[];
+  /** The part of the description that a run has written, also if an edit has removed it. Empty if there is none. */
+  readonly generated: string;
   /** GitHub's time, in ms. */
   readonly createdAt: number;
   /** The present tip of its base branch. */
@@ -121,6 +124,7 @@ function toPastPull(
       ...{ isTrusted: true, body, tries: listPullTries(described, repository.path) },
       ...(author?.__typename === 'Bot' && { app: author.login }),
     }),
+    generated: [body, ...earlier].map((version) => splitDescription(version).generated).find(Boolean) ?? '',
     baseTip: baseRef?.target?.oid,
     comments: comments.map((one) => ({
       ...{ id: one.id, author: one.author.login, at: Date.parse(one.revision), hasReply: one.reply !== undefined },

@@ -37,6 +37,8 @@ export interface Work {
   readonly tasks: readonly TaskJson[];
   /** The commands that had to pass. */
   readonly verify: readonly string[];
+  /** Set if it was done in the `strict` sandbox. */
+  readonly isStrict?: boolean;
   /** The notices of the merge queue. */
   readonly notices?: readonly string[] | undefined;
   /** The commits that the work builds on and the base branch lacks. */
@@ -60,6 +62,9 @@ const MARKER = '<!-- raft-manager -->';
 
 /** Follows `MARKER` if the generated part is a closing message, which has no fixed heading. */
 const MESSAGE_MARKER = '<!-- closing message -->';
+
+/** Tells a clone that lacks the run that the work was done in the `strict` sandbox, so that it must not be run outside. */
+export const STRICT_MARKER = '<!-- raft-manager sandbox: strict -->';
 
 /** The start of the generated part, in every release. It distinguishes that part from a marker that a user quotes. */
 const OPENING =
@@ -107,7 +112,8 @@ export function bodyWithin(work: Work, maxChars: number, path?: string, record =
   const page = { room: new Room(maxChars - FRAME_CHARS - record.length), markup: markdownIn(path) };
   const { goal } = work;
   const blocks = goal?.items === undefined ? taskBlocks(work, page) : backlogBlocks({ ...work, goal }, page);
-  return [MARKER, [...blocks, ...(record ? [record] : [])].join('\n\n'), MARKER].join('\n');
+  const strict = work.isStrict ? [STRICT_MARKER] : [];
+  return [MARKER, [...blocks, ...strict, ...(record ? [record] : [])].join('\n\n'), MARKER].join('\n');
 }
 
 type Page = { readonly markup: Markup; readonly room: Room };

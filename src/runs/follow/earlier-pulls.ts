@@ -3,8 +3,9 @@
  * from what GitHub has, so that a fresh clone does the same as the one that has opened them.
  */
 
-import { ifSwarmError, messageOf, SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, messageOf } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
+import { present } from '#base/values/present.ts';
 import type { FollowStatus } from '#domain/run/follow.ts';
 import { hasEnded, listPullRequests } from '#domain/run/run.ts';
 import { NO_USAGE, type Usage, type UsageLimits } from '#domain/task/usage.ts';
@@ -13,6 +14,7 @@ import { findForge, forgeFor, loadPastPulls, ownPullsIn, type PastPull } from '#
 import { Permissions } from '#integrations/import/github-access.ts';
 import { repositoryAt } from '#integrations/import/github-repository.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
+import { STRICT_MARKER } from '#integrations/pull-request/description.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { defaultRoot } from '#work/worktree/checkout/worktree-root.ts';
@@ -27,11 +29,13 @@ import { outgoingFilter } from '../read/outgoing-filter.ts';
 import type { RunContext } from '../record/context.ts';
 import { pollIntervalOf, writePauseOf } from '../record/forge-pace.ts';
 import { settingsOf } from '../record/settings.ts';
+import { repairMsOf } from '../record/time-limit.ts';
 import { PullRequestFollower } from './follower.ts';
 import { type Ledger, openMemoryLedger } from './ledger.ts';
 import { assess, bareFacts } from './policy.ts';
 import { type MissingRun, withFinalChecks } from './pull-origin.ts';
 import { readRoundNote, writeRoundNote } from './round-note.ts';
+import type { RoundOptions } from './rounds.ts';
 import { observationOf } from './status.ts';
 
 /** How many poll intervals a night waits: a little longer than a round waits for running checks. */
@@ -50,7 +54,7 @@ export interface Night extends Pick<RunHost, 'onEvent' | 'signal' | 'trial'> {
 }
 
 /** What the rounds of one night share. */
-interface Care extends Pick<MissingRun, 'planStandIn'>, Pick<Ledger, 'runUsage'> {
+interface Care extends Pick<MissingRun, 'planStandIn'>, Pick<Ledger, 'runUsage'>, Pick<RoundOptions, 'repairTime'> {
   readonly tonight: PlannedRun;
   /** The limits of all repairs together. */
   readonly limits: UsageLimits;
@@ -99,7 +103,10 @@ async function openRounds(night: Night, ledgers: Ledger[], context: RunContext):
   let standIn: Promise<PlannedRun> | undefined;
   const planStandIn = () => (standIn ??= withFinalChecks(tonight, night, context));
   const limits = limitsAtStart(tonight, budget);
-  const care = { context, host, ledgers, limits, planStandIn, remote, repository, runs, runUsage, tonight };
+  const repairMs = context.timeLimit && repairMsOf(context.timeLimit);
+  const repairTime =
+    repairMs === undefined ? undefined : { durationMs: repairMs, ended: AbortSignal.timeout(repairMs) };
+  const care = { context, host, ledgers, limits, planStandIn, remote, repairTime, repository, runs, runUsage, tonight };
   for (const [url, past] of pulls) {
     const turn = await openRound(url, past, care).catch(warnOf(url, night));
     if (turn !== undefined) turns.set(url, turn);
@@ -122,13 +129,10 @@ async function readOpenPulls(
 /** Takes the turn with this number. Returns whether the pull request needs another. */
 type Turn = (count: number) => Promise<boolean>;
 
-/** Reads a pull request, and adds its ledger to those of the night. Returns no turn if it is left to another process or run. */
+/** Reads a pull request, and adds its ledger to those of the night. Returns no turn if it is left alone; its status says why. */
 async function openRound(url: string, past: PastPull, care: Care): Promise<Turn | undefined> {
-  const { context, host, ledgers, limits, planStandIn, remote, repository, runs, runUsage, tonight } = care;
+  const { context, host, ledgers, limits, planStandIn, remote, repairTime, repository, runs, runUsage, tonight } = care;
   const known = runs.findLast(({ record }) => listPullRequests(record).includes(url));
-  // Anyone can open a pull request from our branch.
-  if (known === undefined && !past.isTrusted)
-    throw new SwarmError('WRONG_STATE', 'its author is not known to have write access');
   const openFilter = outgoingFilter(context, known ?? tonight.tasks, repository);
   const port = { openFilter, onRetry: context.warn, signal: host.signal };
   const forge = withoutDeferred(await forgeFor(repository, { url, id: undefined }, port), past);
@@ -139,17 +143,17 @@ async function openRound(url: string, past: PastPull, care: Care): Promise<Turn 
     bots: tonight.settings.followBots ?? [],
     sharesBudget: tonight.settings.sharesBudget ?? false,
   };
-  const busy = runs.find((run) => worksOn(run, pull))?.record.id;
+  const reason = known === undefined ? (whyUnsafe(past, tonight) ?? whyBusy(runs, pull)) : whyBusy(runs, pull);
   const status: FollowStatus = {
     ...observationOf(pull, { ...assess(bareFacts(pull, before)), comments: [] }),
     ...{ state: 'stopped', remote, repairRuns: [] },
-    ...(busy && { reason: `it is left to run ${busy}; see "raft-manager runs show ${busy}"` }),
+    ...present({ reason }),
   };
   const ledger = openMemoryLedger({ journal: before, runUsage, status }, ledgers);
   ledgers.push(ledger);
-  if (busy !== undefined) return undefined;
+  if (reason !== undefined) return undefined;
   const follower = new PullRequestFollower({
-    ...{ forge, host, isSingleRound: true, ledger },
+    ...{ forge, host, isSingleRound: true, ledger, repairTime },
     run: known ?? { context, description: past.body, planStandIn },
     place: { repository, root: defaultRoot(repository), run: known?.record.id ?? tonight.name },
     intervalMs: pollIntervalOf(context.environment),
@@ -158,7 +162,8 @@ async function openRound(url: string, past: PastPull, care: Care): Promise<Turn 
   return async (count) => {
     const isOpen = await follower.turn();
     const isUnknown = ledger.status.mergeability === 'unknown' && ledger.journal.rounds.length === 0;
-    if (isOpen && count < (follower.isIdle ? (isUnknown ? MAX_UNKNOWN_TURNS : 0) : MAX_TURNS)) return true;
+    const maxTurns = follower.isIdle ? (isUnknown ? MAX_UNKNOWN_TURNS : 0) : MAX_TURNS;
+    if (isOpen && count < maxTurns && !repairTime?.ended.aborted) return true;
     await follower.closeRounds();
     const { head } = ledger.status;
     if (head !== pull.head) host.onEvent({ type: 'verify-output', text: `updated ${url}\n` });
@@ -166,6 +171,20 @@ async function openRound(url: string, past: PastPull, care: Care): Promise<Turn 
     if (note !== undefined) await forge.leaveNote(note);
     return false;
   };
+}
+
+/** Why `tonight` must not touch a pull request whose run this clone lacks. Anyone can propose our branch, or name one like it. */
+function whyUnsafe({ generated, isTrusted }: PastPull, tonight: PlannedRun): string | undefined {
+  if (!isTrusted) return 'it is left alone, because its author is not known to have write access';
+  if (generated === '') return 'it is left alone, because no run has written its description';
+  const isStrict = tonight.tasks.some(({ sandbox, worktree }) => worktree !== undefined && sandbox === 'strict');
+  if (isStrict || !generated.includes(STRICT_MARKER)) return undefined;
+  return 'it is left alone, because its work needs the strict sandbox; pass --sandbox strict';
+}
+
+function whyBusy(runs: readonly NamedRun[], pull: PullRequestState): string | undefined {
+  const id = runs.find((run) => worksOn(run, pull))?.record.id;
+  return id && `it is left to run ${id}; see "raft-manager runs show ${id}"`;
 }
 
 /** Whether a run follows the pull request, is adding to its branch, or will push its result there again. */

@@ -239,9 +239,11 @@ export class PullRequestFollower {
     const { commit: base, name } = pull.base;
     if (base === undefined) throw new SwarmError('WRONG_STATE', `the base branch ${name} no longer exists`);
     const { remote } = ledger.status;
+    this.#rounds.checkTime();
     await fetchPullBase(place, pull.base, { remote, signal: host.signal });
     const isItemConflict = isItemBranch(pull.branch) && assessment.work.hasConflict;
-    if (isItemConflict && (await mergeBaseInto(run, { place, pull, remote, signal: host.signal })) === 'merged') return;
+    const merge = { place, pull, remote, signal: this.#rounds.signal };
+    if (isItemConflict && (await mergeBaseInto(run, merge)) === 'merged') return;
     this.#rounds.checkBudget();
     const range = { head: pull.head, base };
     const { items, planned, work } = await planRepairRun({ facts, forge, range, remote, run, work: assessment.work });

@@ -5,7 +5,7 @@ import { ifCode, ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { sleep } from '#base/time/abortable-wait.ts';
 import type { Millis } from '#base/values/ids.ts';
 import { hasState } from '#domain/item/item-state.ts';
-import { hasEnded, limitsOfRun } from '#domain/run/run.ts';
+import { hasEnded, limitsOfRun, type RunJson } from '#domain/run/run.ts';
 import { exhaustion, isNothing, limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
 import type { Answer, Comment, Forge, PullRequestState, Reply } from '#integrations/forge.ts';
 import { isAncestor, type RunPlace } from '#work/git/place.ts';
@@ -43,6 +43,8 @@ export interface RoundOptions {
   readonly host: RunHost;
   /** The pause between two replies. */
   readonly pauseMs: Millis;
+  /** The time that all repairs of a night have together. Replies are still sent after it has `ended`. */
+  readonly repairTime?: { readonly durationMs: Millis; readonly ended: AbortSignal } | undefined;
 }
 
 /**
@@ -65,6 +67,12 @@ export class Rounds {
     return [...new Set(this.#open.flatMap(({ runKey }) => this.#obstacles.get(runKey) ?? []))].join('; ');
   }
 
+  /** Stops the work on the pull request. */
+  get signal(): AbortSignal {
+    const { host, repairTime } = this.#options;
+    return repairTime === undefined ? host.signal : AbortSignal.any([host.signal, repairTime.ended]);
+  }
+
   get #open(): readonly RepairRound[] {
     return this.#options.ledger.journal.rounds.filter(({ items }) => items.length > 0);
   }
@@ -81,8 +89,8 @@ export class Rounds {
       if (event.type === 'started') recording.push(this.#recordId(event.runId).catch(ifSwarmError));
       host.onEvent(event);
     };
-    const report = await executeRun(planned, options, { ...host, onEvent }, run.context).finally(() =>
-      Promise.all(recording),
+    const report = await executeRun(planned, options, { ...host, onEvent, signal: this.signal }, run.context).finally(
+      () => Promise.all(recording),
     );
     this.#tried.hosting.add(planned.key);
     // `settle` records the usage too, but is not called again if the follower stops or the pull request has ended.
@@ -99,6 +107,11 @@ export class Rounds {
   #recordId(id: string): Promise<void> {
     const { ledger } = this.#options;
     return ledger.save({ status: { repairRuns: [...new Set([...ledger.status.repairRuns, id])] } });
+  }
+
+  checkTime(): void {
+    if (this.#options.repairTime?.ended.aborted)
+      throw new SwarmError('BUDGET_EXHAUSTED', "tonight's time for repairs is used up");
   }
 
   checkBudget(): void {
@@ -134,19 +147,26 @@ export class Rounds {
 
   /**
    * Ends the open rounds, which no follower will continue. One that was interrupted is cancelled, and is no try. But a round
-   * whose push was refused, or that has used up a whole budget by itself, would fail again, so its items are left to the user.
+   * whose push was refused, or that has used up a whole budget or most of the time by itself, would fail again, so its items
+   * are left to the user.
    */
   async close(): Promise<void> {
-    const { host, ledger } = this.#options;
     for (const round of this.#open) {
-      const { budget, result, state } = (await this.#runOf(round))?.record ?? {};
-      if (state === undefined || state === 'interrupted') await this.#drop(round);
-      if (host.signal.aborted) continue;
-      const hadWholeBudget = ledger.allRounds.length === 1 && isNothing(ledger.runUsage);
-      if (hadWholeBudget && budget?.exhausted != null)
-        await this.#giveUp(round, 'The budget of a night did not suffice for this.');
-      else if (result?.error != null) await this.#giveUp(round, UNDELIVERED_TEXT);
+      const repair = (await this.#runOf(round))?.record;
+      const text = repair && this.#whyFutile(repair);
+      if (repair === undefined || repair.state === 'interrupted') await this.#drop(round);
+      if (text !== undefined && !this.#options.host.signal.aborted) await this.#giveUp(round, text);
     }
+  }
+
+  /** Why a later night would not get further than this repair run, as a reply. Undefined if it may. */
+  #whyFutile({ budget, createdAt, result, state }: RunJson): string | undefined {
+    const { ledger, repairTime } = this.#options;
+    const hadWholeBudget = ledger.allRounds.length === 1 && isNothing(ledger.runUsage);
+    if (hadWholeBudget && budget.exhausted !== null) return 'The budget of a night did not suffice for this.';
+    const hadMostTime = repairTime?.ended.aborted && Date.now() - createdAt > repairTime.durationMs / 2;
+    if (hadMostTime && state === 'interrupted') return 'The time of a night did not suffice for this.';
+    return result?.error == null ? undefined : UNDELIVERED_TEXT;
   }
 
   /** Leaves the items of a round that have no answer to the user, with `text` as the reply. */
@@ -278,6 +298,7 @@ export class Rounds {
    */
   async #resume({ context, record }: NamedRun): Promise<void> {
     const { budget, id, key, reason } = record;
+    this.checkTime();
     this.checkBudget();
     if (!this.#tried.hosting.has(key)) return this.host(await planResume({ run: key }, {}, context));
     const cause = reason ?? budget.exhausted;

@@ -42,6 +42,11 @@ export function reserveTimeOf(limit: TimeLimit): number {
   return endTimeOf(limit) - reservedMsOf(limit);
 }
 
+/** How long a night may repair the pull requests of earlier ones: half of the time of its coders, so that new work gets the rest. */
+export function repairMsOf(limit: TimeLimit): Millis {
+  return Math.min(Math.ceil((limit.durationMs - reservedMsOf(limit)) / 2), MAX_DELAY_MS);
+}
+
 /** When all work stops, as wall clock in ms. */
 export function stopTimeOf(limit: TimeLimit): number {
   return endTimeOf(limit) - Math.ceil(Math.min(SHUTDOWN_MS, limit.durationMs * MAX_SHUTDOWN_SHARE));

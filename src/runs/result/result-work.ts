@@ -93,16 +93,18 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   const run = await store.run();
   const earlier = await describedRuns(context, run);
   const tasks: TaskJson[] = [];
-  const verify = new Set<string>();
+  const specs: TaskSpec[] = [];
   const readers = [...earlier.toReversed().map((entry) => readerOf(entry.log, entry.run.id)), store];
   for (const one of readers) {
     tasks.push(...(await one.tasks()));
-    for (const { worktree } of await mergedSpecs(one)) if (worktree?.verify !== undefined) verify.add(worktree.verify);
+    specs.push(...(await mergedSpecs(one)));
   }
+  const verify = new Set(specs.flatMap(({ worktree }) => worktree?.verify ?? []));
   const marked = markReverted(tasks);
   const goal = combineGoals([...earlier.map((entry) => entry.run).reverse(), run], marked);
   return {
     ...{ goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices },
+    ...(specs.some(({ sandbox }) => sandbox === 'strict') && { isStrict: true }),
     subjects: await readItemSubjects(context, run, goal),
     rejectedPulls: await readRejectedPulls(goal, readers),
     tries: await readDescribedTries(context, [...earlier.map((entry) => entry.run).reverse(), run], marked),

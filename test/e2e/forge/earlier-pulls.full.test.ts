@@ -1,19 +1,27 @@
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { type RunPlanOptions, runPlan } from '#index.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import type { Job } from '../../support/forge/github-model.ts';
+import { startWebhook } from '../../support/process/webhook.ts';
 
 const JOB = { actions: 'read', checks: 'read', contents: 'write', issues: 'write', 'pull-requests': 'write' };
+const STRICT = [
+  '--sandbox',
+  'strict',
+  '--executor',
+  `exec: sh -c 'echo x > $TASK_ID; echo "[1] changed: Done."; echo DONE' {promptFile}`,
+];
 
 /** A project with an open pull request, and nights that find no issue. */
-async function withOpenPull() {
+async function withOpenPull(...runFlags: readonly string[]) {
   const it = await FollowedProject.open({ host: 'git.example.test' });
   const { bare, model, project, repository } = it;
   model.permissions.me = 'write';
-  await it.deliver();
+  await it.deliver(...runFlags);
   const flags = ['--label', 'ready', '--run', '--yes', '--pr', '--allow-empty', '--no-review', '--agents', '1'];
   const settings = ['--executor', it.executor, '--verify', '! git grep -q forbidden'];
   const night = async (...more: readonly string[]) => {
@@ -116,7 +124,7 @@ test("a fresh clone updates the pull request of an item without an agent, if tha
   const [good, bad] = ['good', 'forbidden'].map((word, at) => {
     const branch = `raft/plan-0101-2200-123456/item/item-${at + 1}`;
     it.pushAsOther(branch, changes(`- ${word}\n`), 'origin/main');
-    return model.open(branch);
+    return model.open(branch, { body: model.pull.body });
   });
   it.pushAsOther('main', changes('- second\n'));
   const { stdout } = await inFreshClone();
@@ -126,13 +134,19 @@ test("a fresh clone updates the pull request of an item without an agent, if tha
   ).toEqual([true, false]);
   expect(it.prompts.join()).not.toContain('repair-2-');
   expect(stdout).toMatch(/pull\/1 .*\n.*pull\/2 .*\n.*pull\/3 +conflicts with its base; checks: 1 left to you/);
+  expect(it.repository.git('worktree', 'list')).not.toMatch(/\/plan-.*merge/);
 });
 
 test("a stranger's pull request is left alone, and a refused push is not paid for again", async () => {
   const { inFreshClone, it, model, night } = await withOpenPull();
   const comment = model.comment('ann', 'do: touch more');
   Object.assign(model.pull, { author: 'eve' });
-  expect((await inFreshClone()).stderr).toContain('its author is not known to have write access');
+  it.pushAsOther('raft/mine/result', { 'mine.txt': 'mine\n' }, 'origin/main');
+  const similar = model.open('raft/mine/result', { author: 'ann', body: 'My own work' });
+  model.ci = (commit) => [it.job('lint', commit === model.headOf(similar), 'do: touch lint')];
+  expect((await inFreshClone()).stdout).toMatch(
+    /pull\/1 .*\n.*its author is not known to have write access\n.*pull\/2 .*\n.*no run has written its description/,
+  );
   expect(it.prompts).toEqual([]);
 
   Object.assign(model.pull, { author: 'me' });
@@ -144,6 +158,56 @@ test("a stranger's pull request is left alone, and a refused push is not paid fo
   await inFreshClone();
   expect(it.prompts).toEqual(prompts);
   expect(prompts.filter((one) => one.startsWith('repair-'))).toHaveLength(1);
+});
+
+test('work from the strict sandbox is repaired only by a night that is strict too', async () => {
+  vi.stubEnv('RAFT_MANAGER_NO_SANDBOX', '');
+  const { inFreshClone, it, model } = await withOpenPull(...STRICT, '--verify', 'true');
+  const comment = model.comment('ann', 'do: touch more');
+  expect((await inFreshClone()).stdout).toContain('pass --sandbox strict');
+  expect(model.repliesTo(comment)).toEqual([]);
+  const { stderr, stdout } = await inFreshClone(...STRICT);
+  expect([it.file('repair-1'), model.repliesTo(comment)], stdout + stderr).toEqual([
+    'x',
+    [expect.stringContaining('addressed in')],
+  ]);
+});
+
+test('a workflow that awaits approval gets no agent and no waiting, and every report of the night names it', async () => {
+  const { it, model, project } = await withOpenPull();
+  model.ci = (commit) => (commit === model.tip('main') ? [] : [{ name: 'test', state: 'ACTION_REQUIRED' }]);
+  const [webhook, page] = [await startWebhook(), join(project.folder, 'report.html')];
+  const backlog = (id: string) => ({
+    ...({ workspace: 'worktree', goal: 'Write a file', agents: 1, tester: false, review: false, pr: true } as const),
+    criteria: [{ id: 'item-1', text: 'It exists', item: true, coveredBy: [id] }],
+    tasks: [{ id, prompt: `Write the file of ${id}` }],
+  });
+  // A single wait would outlast the test.
+  project.env.RAFT_MANAGER_POLL_INTERVAL = '1h';
+  const flags = ['--agents', '1', '--executor', it.executor, '--notify', webhook.url, '--report', page];
+  const { stderr, stdout } = await project.run([
+    'run',
+    project.write('c.json', JSON.stringify(backlog('c'))),
+    ...flags,
+  ]);
+  for (const text of [stdout, readFileSync(page, 'utf8'), webhook.texts.join()])
+    expect(text, stderr).toContain('checks: 1 awaiting approval');
+  expect(it.prompts.join()).not.toContain('repair-');
+
+  for (const [name, value] of Object.entries(project.env)) vi.stubEnv(name, value);
+  const options = { cwd: it.repository.top, dir: project.state, agents: 1, executor: it.executor } as RunPlanOptions;
+  const { earlierPulls } = await (await runPlan(backlog('d'), options)).result();
+  expect(earlierPulls).toMatchObject(Array(2).fill({ checks: { counts: { 'needs-approval': 1 } }, repairRuns: [] }));
+});
+
+test('a repair that hangs leaves time for the planner, and is not paid for again', async () => {
+  const { it, model, night } = await withOpenPull();
+  const comment = model.comment('ann', 'do: sleep 600');
+  expect((await night('--time-limit', '2m')).stdout).toContain("tonight's time for repairs is used up");
+  expect(model.repliesTo(comment)).toEqual([expect.stringContaining('The time of a night did not suffice')]);
+  const { prompts } = it;
+  await night();
+  expect(it.prompts).toEqual(prompts);
 });
 
 test("repairs come off tonight's budget, and one that needs more than all of it is left to the user", async () => {

@@ -1,27 +1,13 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import { TOKEN } from '../../support/forge/github-server.ts';
 import { allGone, ok } from '../../support/process/harness.ts';
-
-async function webhook() {
-  const texts: string[] = [];
-  const server = createServer(async (request, response) => {
-    texts.push(JSON.parse(await text(request)).text);
-    response.end();
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return { texts, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
-}
+import { startWebhook } from '../../support/process/webhook.ts';
 
 test('a failed check, a conflict and comments of all kinds go into one round, and the merge cleans up', async () => {
   const it = await FollowedProject.open({ host: 'git.example.test' });
   const { github, model, project } = it;
-  const { texts, url } = await webhook();
+  const { texts, url } = await startWebhook();
   const log = '2026-01-01T00:00:00.0Z \x1b[31mFAIL\x1b[0m\ndo: echo fixed > fix.txt\n##[error]exit 1\nPost job cleanup';
   model.ci = (commit) => [it.job('test', Boolean(model.read(commit, 'b.txt')) && !model.read(commit, 'fix.txt'), log)];
   let posted: Record<string, ReturnType<typeof model.comment> | undefined> = {};
