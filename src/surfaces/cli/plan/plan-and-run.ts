@@ -43,6 +43,7 @@ export async function planAndRun(
 ): Promise<void> {
   const deferred: string[] = [];
   let trial: HostedTrial | undefined;
+  let tried: TriedPlan | undefined;
   const planning = new AbortController();
   const onSettings = async (settings: PlanDraft): Promise<void> => {
     const run = await rehearse(settings, file.invocation, (warning) => deferred.push(warning));
@@ -60,13 +61,16 @@ export async function planAndRun(
     if (plan === undefined) return;
     await file.create(plan.text);
     const prepared = file.invocation.flags.yes ? showAndRun(plan, file.invocation, trial) : askToRun(plan, file);
-    const tried = await prepared.catch((error: unknown) => {
+    tried = await prepared.catch((error: unknown) => {
       warn(savedLine(file.invocation.flags));
       return reportInterrupt(error);
     });
     if (tried === undefined) process.exitCode = EXIT.failed;
     else await startShownRun({ ...tried.run, ...present({ night: nightStart() }) }, file.invocation, tried);
   } finally {
+    const { report } = file.invocation.flags;
+    if (tried === undefined && report !== undefined)
+      warn(`no report is written to ${report}, because no run was started`);
     await trial?.stop();
   }
 }
