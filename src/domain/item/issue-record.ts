@@ -64,6 +64,8 @@ export type IssueRecord = IssueStanding & {
   readonly answers: readonly PullComment[];
   /** Whether it has a comment that its latest try has not seen. */
   readonly hasNewComment: boolean;
+  /** Whether anything has happened on the issue itself, and not on a pull request, that its latest try has not seen. */
+  readonly hasOwnNews: boolean;
   /** What a planner reads now. */
   readonly mark: IssueMark;
 };
@@ -77,13 +79,14 @@ export function findIssueRecord(source: string, facts: IssueFacts): IssueRecord 
     (pull) => pull?.comments.filter(({ names }) => pull.state === 'CLOSED' || names.includes(source)) ?? [],
   );
   const unreplied = answers.flatMap(({ at, hasReply }) => (hasReply ? [] : at));
-  const eventsSince = ({ seen, startedAt }: IssueTry): readonly IssueEvent[] =>
-    listEventsSince(seen ?? { at: startedAt }, activity, unreplied);
+  const eventsSince = ({ seen, startedAt }: IssueTry, onPulls = unreplied): readonly IssueEvent[] =>
+    listEventsSince(seen ?? { at: startedAt }, activity, onPulls);
   const latest = history.at(-1);
   return {
     ...findStanding({ activity, eventsSince, history, source }, facts),
     ...{ source, history, answers },
     hasNewComment: latest !== undefined && eventsSince(latest).includes('comment'),
+    hasOwnNews: latest !== undefined && eventsSince(latest, []).length > 0,
     mark: markIssue(activity, unreplied),
   };
 }

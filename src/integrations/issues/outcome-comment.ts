@@ -1,6 +1,7 @@
-/** The comment that tells an issue why it has no pull request, and what to do next. Its reader may have no terminal. */
+/** The comment that tells an issue why it has no pull request, or where that is, and what to do next. Its reader may have no terminal. */
 
 import { shortened } from '#base/values/text.ts';
+import type { IssueRecord } from '#domain/item/issue-record.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { DeliveryRefusal } from '#domain/run/run-result.ts';
 import { replaceIds } from '#views/item-names.ts';
@@ -15,6 +16,10 @@ const ISSUE_ID = /^(?:item|context)-(\d+)$/;
 
 /** Only such a comment is news, so no other makes a night take the issue. */
 const WHO_COUNTS = 'The next run takes this issue again once someone with write access has commented.';
+
+const DURING_REVIEW =
+  'Please request changes there. If you close that pull request unmerged, the next run takes this issue again, with what is written here.';
+const AFTER_MERGE = 'If something is missing, close this issue and reopen it, or open a new one.';
 
 /**
  * What a comment says about a change that was refused, and what to do. The log of the run has the words of the remote.
@@ -41,15 +46,32 @@ export function isWorthComment({ isCutShort, isHeld, outcome, refusal }: IssueTr
   return !isCutShort && !isHeld && (outcome === 'asked' || outcome === 'given-up' || outcome === 'needless');
 }
 
+/**
+ * The answer to news on an issue that no news brings back, because its work is in a pull request. Undefined if none is due.
+ * It is a copy of the latest try without an outcome, so its record marks the comment as ours, and decides nothing.
+ */
+export function toPointer(record: IssueRecord): IssueTry | undefined {
+  const { hasOwnNews, history, source, state } = record;
+  const [latest, open] = [history.at(-1), history.findLast(({ fate }) => fate === 'in-review')];
+  const merged = record.state === 'delivered' && !record.issueTry.pendingRevert ? record.issueTry : undefined;
+  const url = (open ?? merged)?.pullRequest;
+  if (!hasOwnNews || !latest || !url || state === 'in-run' || state === 'in-planning') return undefined;
+  const { endedAt, startedAt } = latest;
+  const account = `the work on this issue ${open ? 'is' : 'was merged'} in ${url}`;
+  return { source, outcome: 'unfinished', startedAt, endedAt, account, commits: [], isMerged: !open };
+}
+
 /** The comment on a try at an issue of the repository `path`, with its record. The try must have passed the outgoing filter. */
 export function formatOutcomeComment(issueTry: IssueTry, path: string): string {
-  const { account, outcome } = issueTry;
+  const { account, isMerged, outcome } = issueTry;
+  const [record, name] = [formatTryRecord([issueTry], path), '**raft-manager** (automated):'];
+  if (outcome === 'unfinished') return `${record}\n\n${name} ${account}\n\n${isMerged ? AFTER_MERGE : DURING_REVIEW}`;
   const named = replaceIds(account, nameIssue);
   const quotation = replyText(outcome === 'asked' ? named : shortened(named, MAX_REASON_CHARS));
   const [finding, nextStep] = describeOutcome(issueTry);
   return [
-    formatTryRecord([issueTry], path),
-    `**raft-manager** (automated): ${finding}`,
+    record,
+    `${name} ${finding}`,
     ...(quotation === '' ? [] : [`> ${quotation}`]),
     `${nextStep} ${WHO_COUNTS}`,
   ].join('\n\n');

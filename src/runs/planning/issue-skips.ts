@@ -13,10 +13,10 @@ const MAX_NAMED_ALIKE = 10;
 
 const TRUST_ADVICE = "to plan anyone's issue that a person with write access has labelled, add --trust-label";
 
-const WAKING_ADVICE =
-  'to bring back an issue that waits, comment on it, edit it or set its label again, or name it with --issue';
+const WAKING_ADVICE = 'comment on it, edit it or set its label again, or name it with --issue';
 
-const ADDING_ADVICE = 'to add to our open pull request for an issue, name that issue with --issue and pass --pr';
+const ADDING_ADVICE =
+  'to add to our open pull request for an issue, request changes there, or name that issue with --issue and pass --pr';
 
 interface SkipFacts {
   readonly source: GithubSource;
@@ -39,12 +39,16 @@ export function describeSkips(
     return hasNewComment && state !== 'ready' ? `#${key} has a comment that is newer than its work` : [];
   });
   const isInReview = others.some(({ isProposed, remedy }) => isProposed && remedy === undefined);
+  const waitingNames = listText(
+    waiting.map(({ key }) => `#${key}`),
+    MAX_NAMED_ALIKE,
+  );
   const all = [...groupByReason(waiting), ...clauses, ...newer];
   return {
     remarks: all.length === 0 ? [] : [`These issues were skipped: ${[...new Set([...newer, ...all])].join('; ')}`],
     warnings: [
       ...all.map((clause) => `skipped: ${clause}`),
-      ...(waiting.length === 0 ? [] : [WAKING_ADVICE]),
+      ...(waiting.length === 0 ? [] : [`to bring back an issue that waits (${waitingNames}), ${WAKING_ADVICE}`]),
       ...(isInReview ? [ADDING_ADVICE] : []),
       ...(flags.length === 0 ? [] : [`to plan skipped issues too, add: ${flags.join(' ')}`]),
       ...(hasStranger && !trustLabel ? [TRUST_ADVICE] : []),

@@ -17,7 +17,7 @@ import { readIssueRecords } from '../read/issue-records.ts';
 import { readCloneHistory } from '../read/issue-tries.ts';
 import type { ReadContext, RunContext } from '../record/context.ts';
 import type { ExtendedPull } from '../result/extended-pull.ts';
-import { tellWaitingIssues } from '../result/issue-comments.ts';
+import { pointToPulls, tellWaitingIssues } from '../result/issue-comments.ts';
 import { describeChanges } from './earlier-change.ts';
 import { checkEarlierRefusal } from './earlier-refusal.ts';
 import type { GoalRequest, GoalSummary } from './goal-plan.ts';
@@ -94,7 +94,11 @@ async function selectBacklog(
   const { remarks: skipped, warnings } = describeSkips(leftOut, { records, source, trustLabel });
   for (const text of [...source.warnings, ...warnings]) warn(text);
   const waiting = leftOut.flatMap(({ isWaiting, key }) => (isWaiting && records.get(Number(key))) || []);
-  if (request.comment) await tellWaitingIssues(waiting, { ...context, signal: signal ?? new AbortController().signal });
+  if (request.comment) {
+    const commenting = { ...context, signal: signal ?? new AbortController().signal };
+    await tellWaitingIssues(waiting, commenting);
+    await pointToPulls(leftOut, { ...commenting, issues: source.issues, records });
+  }
   // An addition opens no pull request, so the open ones do not limit it.
   const { cause: whyLimited, limit } = await findLimit(extended ? { ...request, prPerItem: false } : request, cwd);
   if (candidates.length === 0) {

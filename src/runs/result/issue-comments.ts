@@ -10,12 +10,16 @@ import type { IssueRecord } from '#domain/item/issue-record.ts';
 import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { type CommentResult, commentOnIssuesOf } from '#integrations/forges.ts';
-import { isWorthComment } from '#integrations/issues/outcome-comment.ts';
+import type { Issue } from '#integrations/import/github-issues.ts';
+import { listSkipReasons } from '#integrations/import/github-skips.ts';
+import type { SkippedItem } from '#integrations/import/source.ts';
+import { isWorthComment, toPointer } from '#integrations/issues/outcome-comment.ts';
 import { type Filter, openFilter } from '#work/checks/held/filter.ts';
 import type { Handover } from '#work/checks/held/known-secrets.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
 import { loadAllowedKeys } from '../config/project-file.ts';
 import { listReadableRuns } from '../read/catalog.ts';
+import type { IssueRecords } from '../read/issue-records.ts';
 import { readCloneHistory } from '../read/issue-tries.ts';
 import type { RunContext } from '../record/context.ts';
 import { writePauseOf } from '../record/forge-pace.ts';
@@ -39,17 +43,35 @@ export async function tellWaitingIssues(records: readonly IssueRecord[], context
   if (untold.size > 0) await tellLatestTries(({ source, startedAt }) => untold.get(source) === startedAt, context);
 }
 
-/** Tells each issue the latest try of this clone at it, if `isSelected` accepts that. A failure is only a warning. */
-export async function tellLatestTries(
-  isSelected: (issueTry: IssueTry) => boolean,
-  context: CommentContext,
+/** Answers the news on skipped issues whose work is in a pull request, unless they are someone else's. */
+export function pointToPulls(
+  skipped: readonly SkippedItem[],
+  context: CommentContext & { readonly issues: readonly Issue[]; readonly records: IssueRecords },
 ): Promise<void> {
+  const keys = new Set(skipped.map(({ key }) => Number(key)));
+  const pointers = context.issues.flatMap((issue) => {
+    const isAssigned = listSkipReasons(issue, []).some(({ kind }) => kind === 'assigned');
+    const record = keys.has(issue.number) && !isAssigned ? context.records.get(issue.number) : undefined;
+    return (record && toPointer(record)) ?? [];
+  });
+  return tell(async () => pointers, context);
+}
+
+/** Tells each issue the latest try of this clone at it, if `isSelected` accepts that. */
+export function tellLatestTries(isSelected: (issueTry: IssueTry) => boolean, context: CommentContext): Promise<void> {
+  return tell(async () => {
+    const all = (await readCloneHistory(context)).tries.toSorted((one, other) => one.startedAt - other.startedAt);
+    const latest = new Map(all.map((issueTry) => [issueTry.source, issueTry]));
+    return [...latest.values()].filter((issueTry) => isWorthComment(issueTry) && isSelected(issueTry));
+  }, context);
+}
+
+/** Writes a comment for each try, and reports that. A failure is only a warning. */
+async function tell(readTries: () => Promise<readonly IssueTry[]>, context: CommentContext): Promise<void> {
   const { cwd, environment, signal, warn } = context;
   const results: CommentResult[] = [];
   try {
-    const all = (await readCloneHistory(context)).tries.toSorted((one, other) => one.startedAt - other.startedAt);
-    const latest = new Map(all.map((issueTry) => [issueTry.source, issueTry]));
-    const tries = [...latest.values()].filter((issueTry) => isWorthComment(issueTry) && isSelected(issueTry));
+    const tries = await readTries();
     const options = { cwd, signal, pauseMs: writePauseOf(environment), onRetry: warn };
     for (const [path, own] of Map.groupBy(tries, ({ source }) => parseIssueSource(source)?.path)) {
       if (path === undefined) continue;

@@ -37,7 +37,11 @@ const CAST = {
 
 /** A repository with the workflow of `examples/`. Its programs that install software do nothing. */
 async function openActions() {
-  const files = { ...SHOP, [CI]: ciWith('actions/checkout@v4'), 'raft-manager.yaml': 'verify: node --test\nsandbox: off\n' };
+  const files = {
+    ...SHOP,
+    [CI]: ciWith('actions/checkout@v4'),
+    'raft-manager.yaml': 'verify: node --test\nsandbox: off\n',
+  };
   const { bare, github, repository } = await hostedRepository(files);
   const { permissions, steps } = readWorkflow(join(ROOT, 'examples/night.yml'));
   const [bin, { model }] = [join(repository.folder, 'bin'), github];
@@ -71,7 +75,7 @@ test('the example workflow serves a team for three nights, each in a fresh clone
   const { model, night, repository } = await openActions();
   const labels = { ready: ['ann', 10] };
   model.issues.push(...[11, 12, 13, 14].map((number) => ({ number, by: 'ann', labels, comments: [] })));
-  const [, workflow, question, assigned] = model.issues;
+  const [proposed, workflow, question, assigned] = model.issues;
   assigned.assignees = ['ann'];
   const ours = ({ comments }) => comments.flatMap(([by, body]) => (by === model.viewer ? body : []));
   const closed = () => model.pulls.map(({ body }) => body.match(/(?<=Closes )#\d+/g).join());
@@ -98,8 +102,11 @@ test('the example workflow serves a team for three nights, each in a fresh clone
   expect(model.read(model.headOf(), 'discount.js')).toContain('toUpperCase');
   expect(model.repliesTo(request)).toHaveLength(1);
 
+  proposed.comments.push(['ann', 'Also trim the code.', new Date().toISOString()]);
   const third = await night({ 'secrets.ANTHROPIC_API_KEY': 'key' });
   expect(third.exitCodes, third.output).toEqual([0, 0, 0, 0]);
+  expect(third.output).toMatch(/no report is written to .*report\.html/);
+  expect(ours(proposed)).toEqual([expect.stringMatching(/pull\/1\s+Please request changes there/)]);
   expect(third.logins).toEqual([]);
   expect(third.output).toMatch(/review.*pull\/1\b.*pull\/2\b/s);
   expect([workflow, question].map((issue) => ours(issue).length)).toEqual([1, 1]);

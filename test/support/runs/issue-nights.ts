@@ -83,9 +83,8 @@ export class IssueNights {
     Object.assign(pull, { body, fields: { ...pull.fields, lastEditedAt, userContentEdits } });
   }
 
-  /** Writes the comments with which the latest run ends. */
-  async tell(): Promise<void> {
-    const tries = this.#listTries(this.runs.at(-1)).filter(isWorthComment);
+  /** Writes comments, by default those with which the latest run ends. */
+  async tell(tries = this.#listTries(this.runs.at(-1)).filter(isWorthComment)): Promise<void> {
     const repository = repositoryAt('https://github.com/acme/app');
     const signal = new AbortController().signal;
     await Array.fromAsync(commentOnIssues(tries, { gh: ghOf(this.model), pauseMs: 0, repository, signal }));
@@ -212,7 +211,7 @@ export class IssueNights {
       return remarks.map(({ fate, kind, text }) => `${fate ?? kind}: ${text}`).join('\n');
     };
     const lines = [...describeSkips(leftOut, { records, source }).warnings, ...describeReturns(issues, records)];
-    return { lines, numbers: issues.map(({ number }) => number), told };
+    return { lines, numbers: issues.map(({ number }) => number), records, told };
   }
 
   /** Records a run with these items by number, which lands on `main` or opens a pull request. `fields` replace those of the run. */

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { listIssueTries } from '#domain/item/issue-try.ts';
 import { readSelectedIssues, toGithubSource } from '#integrations/import/github.ts';
 import { readRejectedIssues } from '#integrations/issues/open-proposals.ts';
+import { toPointer } from '#integrations/issues/outcome-comment.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { formatIssue, introduceIssues, splitGoal } from '#prompts/issue-text.ts';
 import { draftPlan } from '#runs/planning/draft.ts';
@@ -263,6 +264,42 @@ test('a clone that has added to one issue of a pull request reads the others fro
   await expect(readRejectedIssues(ghOf(it.model), PULL)).resolves.toEqual([1]);
 });
 
+test.each([false, true])(
+  'news beside an open pull request gets one answer, and counts later (fresh: %s)',
+  async (isFresh) => {
+    const it = new IssueNights(3);
+    const night = async () => {
+      const planned = await it.plan({ isFresh });
+      await it.tell(
+        planned.records
+          .values()
+          .flatMap((record) => [toPointer(record) ?? []].flat())
+          .toArray(),
+      );
+      return planned;
+    };
+    const answers = (number: number) => it.issue(number).comments.flatMap(([by, body]) => (by === 'me' ? body : []));
+    await it.plan();
+    const pulls = it.runPerItem({ 1: ENDS.fixed, 2: ENDS.fixed, 3: ENDS.fixed });
+    it.comment(1, 'Make it blue.');
+    it.comment(pulls.get(2), '#2 looks good.');
+    it.merge(pulls.get(3), 'merge');
+    it.issue(3).body = 'Also in red.';
+    for (const _ of [1, 2]) expect((await night()).numbers).toEqual([]);
+    expect([1, 2, 3].map(answers)).toEqual([
+      [expect.stringContaining(`is in ${PULL}\n\nPlease request changes there`)],
+      [],
+      [expect.stringMatching(/was merged in .*pull\/3\n\n.*reopen/)],
+    ]);
+    it.model.close(pulls.get(1));
+    it.reopen(3);
+    const { numbers, told } = await it.plan({ isFresh });
+    expect(numbers).toEqual([1, 3]);
+    expect(await told(1)).toContain('Make it blue.');
+    expect(await told(1)).not.toContain('the work on this issue');
+  },
+);
+
 test("another app's comment counts once that app has opened a pull request of ours", async () => {
   const it = new IssueNights(2);
   await it.plan();
@@ -300,7 +337,7 @@ test('a few lines name the waiting issues, and a hundred cost no more requests t
     'skipped: each of #1, #2 has an unanswered question',
     'skipped: #4 was given up',
     'skipped: #5 had its pull request closed without a comment',
-    'to bring back an issue that waits, comment on it, edit it or set its label again, or name it with --issue',
+    'to bring back an issue that waits (#1, #2, #4, #5), comment on it, edit it or set its label again, or name it with --issue',
     'planned again: #3 has a new comment',
   ]);
   it.run(Object.fromEntries(few.numbers.map((number) => [number, ENDS.asked])), 'pr');
