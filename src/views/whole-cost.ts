@@ -36,6 +36,11 @@ export function sumOf(usages: readonly Usage[]): Usage {
   return usages.map(withUnpriced).reduce(addUsage, NO_USAGE);
 }
 
+/** The cost of a night: that of its run, or else of its planner, and the `repairs` of earlier pull requests. */
+export function nightCostOf(own: Pick<WholeCost, 'planning' | 'total'>, repairs: Usage): WholeCost {
+  return { planning: own.planning, repairs: priced(repairs), total: priced(sumOf([own.total.usage, repairs])) };
+}
+
 /** Whether anything was used besides the tasks. */
 export function hasExtras({ planning, repairs }: WholeCost): boolean {
   return !isNothing(planning.usage) || !isNothing(repairs.usage);

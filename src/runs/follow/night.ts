@@ -5,11 +5,14 @@
 
 import { SwarmError } from '#base/errors/errors.ts';
 import { budgetedUsage } from '#domain/run/run.ts';
-import { isNothing, limitsLeft, type UsageLimits } from '#domain/task/usage.ts';
+import { isNothing, limitsLeft, NO_USAGE, type Usage, type UsageLimits } from '#domain/task/usage.ts';
+import { storedUsage } from '#swarm/data-dir/run-costs.ts';
+import { hasExtras, nightCostOf, priced, type WholeCost } from '#views/whole-cost.ts';
 import type { RunReport } from '../host/report.ts';
 import { limitsAtStart } from '../host/start.ts';
 import { isNewNight } from '../prepare/follow-options.ts';
 import type { NightStart, PlannedRun } from '../prepare/plan.ts';
+import { wholeCostOf } from '../read/whole-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import { reserveTimeOf, withinTimeLimit } from '../record/time-limit.ts';
 import type { Night } from './earlier-pulls.ts';
@@ -56,8 +59,8 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
     await deliverEarlierWork(night, context).catch(stopTrial);
     const report = await execute(run, budget);
     if (signal.aborted || report.run.state === 'interrupted' || report.run.state === 'cancelled') return report;
-    const { pulls } = await careForPulls({ ...night, used: budgetedUsage(report.run) }, context);
-    return { ...report, earlierPulls: pulls };
+    const { pulls, usage } = await careForPulls({ ...night, used: budgetedUsage(report.run) }, context);
+    return withNightCost({ ...report, earlierPulls: pulls }, usage);
   }
   const begin = async (): Promise<NightStart> => {
     const begun = await beginNight(night, context);
@@ -65,5 +68,18 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
     return begun;
   };
   const begun = run.night ?? (await begin().catch(stopTrial));
-  return execute({ ...run, night: begun }, isNothing(begun.usage) ? budget : limitsLeft(limits, begun.usage));
+  const left = isNothing(begun.usage) ? budget : limitsLeft(limits, begun.usage);
+  return withNightCost(await execute({ ...run, night: begun }, left), begun.usage);
+}
+
+/** The cost of a night whose planning has ended with `error`, which has the planner's usage. Undefined if it has used nothing. */
+export function costWithoutRun({ usage }: NightStart, error: unknown): WholeCost | undefined {
+  const planned = error instanceof SwarmError ? storedUsage.safeParse(error.details.usage).data : undefined;
+  const planning = priced(planned ?? NO_USAGE);
+  const cost = nightCostOf({ planning, total: planning }, usage);
+  return hasExtras(cost) ? cost : undefined;
+}
+
+function withNightCost(report: RunReport, repairs: Usage): RunReport {
+  return isNothing(repairs) ? report : { ...report, nightCost: nightCostOf(wholeCostOf(report.run), repairs) };
 }

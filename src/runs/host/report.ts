@@ -15,6 +15,7 @@ import { goalHeadline } from '#views/goal-report.ts';
 import { stateAndPhase } from '#views/queue-text.ts';
 import { listResultFindings } from '#views/removed-work.ts';
 import { earlyLandingText, isWorkDone } from '#views/run-result.ts';
+import type { WholeCost } from '#views/whole-cost.ts';
 import type { FilterSource } from '#work/checks/held/filter.ts';
 import type { Landing } from '../land/landing-outcome.ts';
 import { wholeCostOf } from '../read/whole-cost.ts';
@@ -36,6 +37,8 @@ export interface RunReport {
   readonly landing?: Landing;
   /** The pull requests of earlier nights that are still open. Present for a night. */
   readonly earlierPulls?: readonly FollowStatus[];
+  /** The cost of the run, its planning and tonight's repairs of earlier pull requests. Present if there were such repairs. */
+  readonly nightCost?: WholeCost;
   /** The diffs of the merged tasks. Present for a run in worktrees that has a `page`. */
   readonly changes?: RunChanges;
   /** The path to which the caller is to write the HTML report, and the filter for its content. */

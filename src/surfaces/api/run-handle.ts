@@ -123,7 +123,7 @@ export class RunHandle implements Run {
       // A decision may have resumed it in the meantime.
       if (state === 'running') continue;
       const succeeded = state === 'finished' && isWorkDone(status, tasks) && result?.error == null;
-      return { ...status, state, succeeded, ...present({ earlierPulls: this.#hosting.earlierPulls }) };
+      return { ...status, state, succeeded, ...this.#hosting.night };
     }
   }
 

@@ -51,8 +51,8 @@ export async function openHosting(options: HostingOptions): Promise<Hosting> {
 /** The project of one run, and the executions of that run in this process. */
 export class Hosting {
   readonly context: RunContext;
-  /** Those of the report of a night, once that has stopped in this process. The log does not have them. */
-  earlierPulls: RunReport['earlierPulls'];
+  /** What the report of a night adds, once that has stopped in this process. The log does not have it. */
+  night: Pick<RunReport, 'earlierPulls' | 'nightCost'> = {};
   readonly #location: 'here' | 'detached';
   /** Two overlap while one stops its workers and the next waits for the lock. They never reject. */
   readonly #executions = new Set<Promise<void>>();
@@ -108,9 +108,9 @@ export class Hosting {
       const execute = (begun: PlannedRun, budget: RunOptions['budget']) =>
         executeRun(begun, { ...options, budget }, host, this.context);
       const execution: Promise<void> = hostNight(run, { ...host, budget: options.budget, execute }, this.context)
-        .then(async ({ earlierPulls, page, run: { id, key }, toFollow }) => {
+        .then(async ({ earlierPulls, nightCost, page, run: { id, key }, toFollow }) => {
           if (page !== undefined) this.context.warn(`${page.file} is not updated while a program hosts the run`);
-          this.earlierPulls ??= earlierPulls;
+          this.night = { ...this.night, ...present({ earlierPulls, nightCost }) };
           resolveId(id);
           if (toFollow !== undefined) await this.follow(key, toFollow);
         })

@@ -129,6 +129,8 @@ export interface RunOutcome extends RunStatus {
   readonly succeeded: boolean;
   /** The pull requests of earlier nights that wait for a review. Present for a night that this process has hosted. */
   readonly earlierPulls?: readonly FollowStatus[];
+  /** The cost of such a night with its repairs of earlier pull requests. Present if there were any. */
+  readonly nightCost?: WholeCost;
 }
 
 /** An event of `Run.events`. */

@@ -29,6 +29,7 @@ import { type BudgetOptions, budgetOf, type PlaceOptions } from './options.ts';
 import { ownCommand } from './own-package.ts';
 import { clusterStatusOf, printLine, printResult, screenOptions } from './reach.ts';
 import { checkReportFile } from './run-flags.ts';
+import { nightCostLines } from './view/costs.ts';
 import { earlierPullLines, followEndLines } from './view/follow.ts';
 import { logFilter } from './view/log-filter.ts';
 import { openRunDisplay } from './view/run-display.ts';
@@ -180,6 +181,7 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
       ...earlierPullLines(report.earlierPulls),
       '',
       ...reportLines(report, options),
+      ...nightCostLines(report.nightCost),
     ]);
   if (report.page === undefined) return;
   const { file: reportFile, openFilter } = report.page;

@@ -98,6 +98,7 @@ test('the example workflow serves a team for three nights, each in a fresh clone
   const second = await night({ 'secrets.CLAUDE_CODE_OAUTH_TOKEN': 'subscription' });
   expect(closed(), second.output).toEqual(['#11', '#13']);
   expect(second.exitCodes, second.output).toEqual([0, 0, 0, 0]);
+  expect(second.output).toMatch(/Cost of the whole night: \$.* for planning and \$.* for repairs/);
   expect(second.logins).toEqual(['subscription']);
   expect(model.read(model.headOf(), 'discount.js')).toContain('toUpperCase');
   expect(model.repliesTo(request)).toHaveLength(1);

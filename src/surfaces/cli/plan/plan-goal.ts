@@ -7,6 +7,7 @@ import { keysOf, pickFields } from '#definitions/task-file/fields.ts';
 import { wantsPullRequest } from '#definitions/task-file/project-keys.ts';
 import { projectForge } from '#runs/config/forge.ts';
 import { loadProjectFile } from '#runs/config/project-file.ts';
+import { costWithoutRun } from '#runs/follow/night.ts';
 import { defaultTarget } from '#runs/planning/delivery.ts';
 import type { GoalRequest } from '#runs/planning/goal-plan.ts';
 import { agentFilesOfRun } from '#runs/prepare/agent-files.ts';
@@ -19,6 +20,7 @@ import { askToTrustProject } from '../project-trust.ts';
 import { printLine, printResult, tableOptions } from '../reach.ts';
 import { offlineContext, runContext } from '../run-context.ts';
 import { checkReportFile } from '../run-flags.ts';
+import { nightCostLines } from '../view/costs.ts';
 import { earlierPullLines } from '../view/follow.ts';
 import { planLines, roleSettings, type Setting, targetSetting, usageSettings } from '../view/plan.ts';
 import { draft } from './draft-in-terminal.ts';
@@ -54,18 +56,20 @@ export async function planGoal(goal: string | undefined, given: PlanFlags): Prom
   try {
     await (given.run ? planAndRun(planning, file, () => night) : planAndSave(planning, file));
   } catch (error) {
-    endWithoutPlan(error, given, night?.pulls);
+    endWithoutPlan(error, given, night);
   } finally {
     for (const release of claims) release();
   }
 }
 
 /** Throws `error`, unless it says that no issue or ticket is left and the user allows that. */
-function endWithoutPlan(error: unknown, flags: PlanFlags, earlierPulls: NightStart['pulls'] | undefined): void {
+function endWithoutPlan(error: unknown, flags: PlanFlags, night: NightStart | undefined): void {
   const isEmpty = hasCode(error, 'BAD_INPUT') && Boolean(error.details.isEmpty);
-  if (!flags.json) for (const line of earlierPullLines(earlierPulls)) printLine(line);
+  const [earlierPulls, nightCost] = [night?.pulls, night && costWithoutRun(night, error)];
+  if (!flags.json)
+    for (const line of [...earlierPullLines(earlierPulls), ...nightCostLines(nightCost)]) printLine(line);
   if (!flags.allowEmpty || !isEmpty) throw error;
-  const result = { file: null, reason: messageOf(error), ...present({ earlierPulls }) };
+  const result = { file: null, reason: messageOf(error), ...present({ earlierPulls, nightCost }) };
   printResult(flags, result, () => [plain(result.reason)]);
 }
 

@@ -2,7 +2,7 @@ import type { RunJson } from '#domain/run/run.ts';
 import { costText, tokenCountText, type Usage } from '#domain/task/usage.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import type { CostRow, Grouping } from '#views/cost-rows.ts';
-import { wholeCostText } from '#views/whole-cost.ts';
+import { type WholeCost, wholeCostText } from '#views/whole-cost.ts';
 import type { Column } from './table.ts';
 
 /** The text of a cell in a column with the title COST, which need not repeat the word "cost". */
@@ -14,6 +14,12 @@ export function costCell(usage: Usage): string {
 export function wholeCostLines(run: RunJson): readonly string[] {
   const text = wholeCostText(wholeCostOf(run));
   return text === undefined ? [] : [`total ${text}`];
+}
+
+/** The last line of a night's summary. Empty if the night has used nothing besides the tasks of its run. */
+export function nightCostLines(cost: WholeCost | undefined): readonly string[] {
+  const text = cost && wholeCostText(cost);
+  return text === undefined ? [] : [`Cost of the whole night: ${text}.`];
 }
 
 /** The columns of one table of `cost`. */

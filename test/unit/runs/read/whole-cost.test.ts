@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { SwarmError } from '#base/errors/errors.ts';
 import type { RunJson } from '#domain/run/run.ts';
 import { NO_USAGE, type Usage } from '#domain/task/usage.ts';
+import { costWithoutRun } from '#runs/follow/night.ts';
 import { reportJson } from '#runs/host/report.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
@@ -81,4 +83,18 @@ test('all surfaces show the same total, and their other fields stay those of the
     costUsd: 4,
     wholeCost: { costUsd: 7, planning: { costUsd: 1 }, repairs: { costUsd: 2 } },
   });
+});
+
+test.each([
+  { why: 'has only repaired', repairs: usd(2), details: {}, text: '$2.00, with $2.00 for repairs' },
+  {
+    why: 'has a planner that only asks',
+    repairs: usd(2),
+    details: { usage: { ...usd(1) } },
+    text: '$3.00, with $1.00 for planning and $2.00 for repairs',
+  },
+  { why: 'has done nothing', repairs: NO_USAGE, details: {}, text: undefined },
+])('the cost of a night without a run that $why', ({ details, repairs, text }) => {
+  const cost = costWithoutRun({ pulls: [], usage: repairs }, new SwarmError('PLANNING_FAILED', 'no plan', details));
+  expect(cost && wholeCostText(cost)).toBe(text);
 });
