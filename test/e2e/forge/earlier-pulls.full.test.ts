@@ -1,11 +1,13 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { type RunPlanOptions, runPlan } from '#index.ts';
 import { says, use, wants } from '../../support/anthropic-api/script.ts';
 import { startClaudeApi } from '../../support/anthropic-api/server.ts';
+import { startBoard } from '../../support/board/client.ts';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import type { Job } from '../../support/forge/github-model.ts';
+import { connectMcp } from '../../support/process/mcp-client.ts';
 import { startWebhook } from '../../support/process/webhook.ts';
 
 const JOB = { actions: 'read', checks: 'read', contents: 'write', issues: 'write', 'pull-requests': 'write' };
@@ -15,6 +17,13 @@ const STRICT = [
   '--executor',
   `exec: sh -c 'echo x > $TASK_ID; echo "[1] changed: Done."; echo DONE' {promptFile}`,
 ];
+
+/** The plan of a night with one item, for which the task `id` writes a file. */
+const backlog = (id: string) => ({
+  ...({ workspace: 'worktree', goal: 'Write a file', agents: 1, tester: false, review: false, pr: true } as const),
+  criteria: [{ id: 'item-1', text: 'It exists', item: true, coveredBy: [id] }],
+  tasks: [{ id, prompt: `Write the file of ${id}` }],
+});
 
 /** A project with an open pull request, and nights that find no issue. */
 async function withOpenPull(...runFlags: readonly string[]) {
@@ -177,11 +186,6 @@ test('a workflow that awaits approval gets no agent and no waiting, and every re
   const { it, model, project } = await withOpenPull();
   model.ci = (commit) => (commit === model.tip('main') ? [] : [{ name: 'test', state: 'ACTION_REQUIRED' }]);
   const [webhook, page] = [await startWebhook(), join(project.folder, 'report.html')];
-  const backlog = (id: string) => ({
-    ...({ workspace: 'worktree', goal: 'Write a file', agents: 1, tester: false, review: false, pr: true } as const),
-    criteria: [{ id: 'item-1', text: 'It exists', item: true, coveredBy: [id] }],
-    tasks: [{ id, prompt: `Write the file of ${id}` }],
-  });
   // A single wait would outlast the test.
   project.env.RAFT_MANAGER_POLL_INTERVAL = '1h';
   const flags = ['--agents', '1', '--executor', it.executor, '--notify', webhook.url, '--report', page];
@@ -198,6 +202,23 @@ test('a workflow that awaits approval gets no agent and no waiting, and every re
   const options = { cwd: it.repository.top, dir: project.state, agents: 1, executor: it.executor } as RunPlanOptions;
   const { earlierPulls } = await (await runPlan(backlog('d'), options)).result();
   expect(earlierPulls).toMatchObject(Array(2).fill({ checks: { counts: { 'needs-approval': 1 } }, repairRuns: [] }));
+});
+
+test('a night that the board or MCP has started takes its rounds after its own work', async () => {
+  const { it, model, project } = await withOpenPull();
+  const cwd = it.repository.top;
+  const first = model.comment('ann', 'do: touch first');
+  const board = await startBoard(project, [], { cwd });
+  await board.send('/api/runs', { file: project.write('c.json', JSON.stringify(backlog('c'))), executor: it.executor });
+  expect(await it.reply(first)).toContain('addressed in');
+
+  const second = model.comment('ann', 'do: touch second');
+  const environment = { ...it.github.environment, RAFT_MANAGER_POLL_INTERVAL: '150ms', HOME: it.repository.folder };
+  const mcp = await connectMcp(project, { args: ['--executor', it.executor], cwd, environment });
+  writeFileSync(join(cwd, 'd.json'), JSON.stringify(backlog('d')));
+  await mcp.call('run_start', { file: 'd.json' });
+  expect(await it.reply(second)).toContain('addressed in');
+  expect(model.pulls).toHaveLength(3);
 });
 
 test('a repair that hangs leaves time for the planner, and is not paid for again', async () => {
