@@ -52,6 +52,7 @@ import type { DetectedSetting } from '../config/detect/choice.ts';
 import { detectCommands } from '../config/detect/commands.ts';
 import { executorOf } from '../config/executor-choice.ts';
 import { loadProjectFile, locateProjectFile } from '../config/project-file.ts';
+import type { NightStart } from '../prepare/plan.ts';
 import { plannerConfinement } from '../prepare/planner-sandbox.ts';
 import { recordPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
@@ -92,8 +93,8 @@ interface Planning extends GoalRequest, Context {
   readonly backlog: Backlog | undefined;
   /** The commit to plan on instead of `HEAD`. */
   readonly fetched: string | undefined;
-  /** What `beforePlanning` has used of the budget. */
-  readonly spent?: Usage;
+  /** What `beforePlanning` has done. */
+  readonly night?: NightStart;
   readonly signal: AbortSignal;
   onEvent(event: PlanningEvent): void;
 }
@@ -130,11 +131,11 @@ export async function draftPlan(request: GoalRequest, context: Context): Promise
       ...request,
       ...{ backlog, cwd, environment, fetched, identity, project, projectKeys, out, signal, onEvent, warn },
     };
-    const spent = await request.beforePlanning?.(() => draftSettings({ ...planning, ...selection }), signal);
-    checkBudgetLeft({ ...planning, spent });
+    const night = await request.beforePlanning?.(() => draftSettings({ ...planning, ...selection }), signal);
+    checkBudgetLeft({ ...planning, night });
     backlog = await readBacklog(selection, { ...context, extended, projectKeys, warn });
     if (backlog !== undefined) request.onClaim?.(backlog.claim.release);
-    return await plan({ ...planning, ...present({ sandbox: backlog?.sandbox, spent }), backlog });
+    return await plan({ ...planning, ...present({ sandbox: backlog?.sandbox, night }), backlog });
   } catch (error) {
     if (request.signal?.aborted) throw new SwarmError('STOPPED', 'planning was interrupted');
     if (signal.aborted)

@@ -1,4 +1,5 @@
 /** The request for a plan, and the task file that results from it. */
+
 import type { Readable } from 'node:stream';
 import type { Millis } from '#base/values/ids.ts';
 import type { ExecutorName } from '#definitions/agents/executor-name.ts';
@@ -6,6 +7,7 @@ import type { Fields, KeyOf } from '#definitions/task-file/fields.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
 import type { Usage } from '#domain/task/usage.ts';
 import type { DetectedSetting } from '../config/detect/choice.ts';
+import type { NightStart } from '../prepare/plan.ts';
 import type { PlannedTask } from './planned-task.ts';
 
 /**
@@ -82,10 +84,10 @@ export interface GoalRequest extends PlanningKeys {
   onClaim?(release: () => void): void;
   /**
    * Called before the issues or tickets are read, to begin a night. `draftSettings` returns a draft with the settings of the
-   * plan and one placeholder task. Returns what it has used of the budget.
+   * plan and one placeholder task. Returns what it has done.
    */
   readonly beforePlanning?:
-    | ((draftSettings: () => Promise<PlanDraft>, signal: AbortSignal) => Promise<Usage>)
+    | ((draftSettings: () => Promise<PlanDraft>, signal: AbortSignal) => Promise<NightStart>)
     | undefined;
   /**
    * Called before the planner of a new plan, with a draft that has all its settings and one placeholder task. An error

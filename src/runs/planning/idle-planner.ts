@@ -5,9 +5,10 @@ import { present } from '#base/values/present.ts';
 import { counted } from '#base/values/text.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import type { PlannedCriterion } from '#domain/goal/goal.ts';
-import { toQuestions } from '#integrations/notifications/message.ts';
+import { toQuestions, toWaitingPulls } from '#integrations/notifications/message.ts';
 import { openNotifier } from '#integrations/notifications/notify.ts';
 import { notifyTargetIn } from '../prepare/file-options.ts';
+import type { NightStart } from '../prepare/plan.ts';
 import { outgoingFilter } from '../read/outgoing-filter.ts';
 import { type CommentContext, tellLatestTries } from '../result/issue-comments.ts';
 import type { GoalRequest } from './goal-plan.ts';
@@ -15,6 +16,7 @@ import type { Backlog } from './issues.ts';
 
 interface IdlePlanning extends CommentContext, Pick<GoalRequest, 'comment' | 'notify' | 'willRun'> {
   readonly backlog: Backlog | undefined;
+  readonly night?: NightStart;
   readonly out: string;
   readonly projectKeys: ProjectKeys;
 }
@@ -34,5 +36,6 @@ export async function reportIdlePlanner(criteria: readonly PlannedCriterion[], p
     state: 'not-started',
     summary: `the planner has read ${counted(items.length, 'item')}, and found none to work on`,
     ...present({ questions: toQuestions(items.filter(({ is }) => is === 'open')) }),
+    ...present({ earlierPulls: toWaitingPulls(planning.night?.pulls) }),
   });
 }

@@ -6,9 +6,10 @@ import type { TaskFile } from '#definitions/task-file/admit.ts';
 import { pickFields } from '#definitions/task-file/fields.ts';
 import type { ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { effectiveAgent } from '#definitions/task-file/run-goal.ts';
-import { addUsage, exhaustion, hardByDefault, NO_USAGE, type Usage } from '#domain/task/usage.ts';
+import { addUsage, exhaustion, hardByDefault, NO_USAGE } from '#domain/task/usage.ts';
 import type { ConsultedAgent } from '#work/attempt/reviewer/consultation.ts';
 import { checkMeasurable } from '../prepare/measurable-budget.ts';
+import type { NightStart } from '../prepare/plan.ts';
 import { unclaimedPlanning } from '../prepare/planning-cost.ts';
 import type { RunContext } from '../record/context.ts';
 import type { GoalRequest } from './goal-plan.ts';
@@ -17,14 +18,14 @@ import type { PlannerBudget } from './planner.ts';
 type Planning = Pick<GoalRequest, 'runOptions'> &
   Pick<RunContext, 'environment' | 'project' | 'warn'> & {
     readonly projectKeys: ProjectKeys;
-    /** What the night has used before planning. */
-    readonly spent?: Usage | undefined;
+    /** What the night has done before planning. */
+    readonly night?: NightStart | undefined;
   };
 
 /** @throws SwarmError BAD_INPUT with `details.isEmpty` if the night has used up its budget before planning. */
-export function checkBudgetLeft({ projectKeys, runOptions, spent = NO_USAGE }: Planning): void {
+export function checkBudgetLeft({ night, projectKeys, runOptions }: Planning): void {
   const { budgetTokens, budgetUsd } = { ...projectKeys, ...runOptions };
-  const reached = exhaustion(spent, present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd }));
+  const reached = exhaustion(night?.usage ?? NO_USAGE, present({ maxTokens: budgetTokens, maxCostMicros: budgetUsd }));
   if (reached === undefined) return;
   const message = `nothing is planned, because repairs of pull requests have used the budget: ${reached}; raise it, or wait for the next night`;
   throw new SwarmError('BAD_INPUT', message, { isEmpty: true });
@@ -53,5 +54,5 @@ export function plannerBudget(
   checkMeasurable([planner, coder, tester], limits, environment);
   if (!limits.hardBudget) return undefined;
   const earlier = unclaimedPlanning(planning, settings.defaults.goal)?.usage ?? NO_USAGE;
-  return { limits, used: addUsage(earlier, planning.spent ?? NO_USAGE) };
+  return { limits, used: addUsage(earlier, planning.night?.usage ?? NO_USAGE) };
 }

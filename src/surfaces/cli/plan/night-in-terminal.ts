@@ -29,7 +29,7 @@ export async function nightBeforePlanning(
     const planRun = async () => rehearse(await draftSettings(), invocation, () => undefined);
     const night = await beginNight({ budget: budgetOf(flags), onEvent, planRun, signal }, context);
     onBegun(night);
-    return night.usage;
+    return night;
   };
 }
 
