@@ -18,6 +18,8 @@ interface Expected {
   hasNews?: boolean;
   isReopened?: boolean;
   awaits?: number;
+  /** The night of its latest attempt. */
+  night?: number;
   /** Its `task revert`, until the target has that. `pull` is the pull request that waits for its merge. */
   revert?: ReturnType<IssueNights['startRevert']> & { pull?: Pull };
   /** What its next agents must be told. */
@@ -144,7 +146,9 @@ class Weeks {
       ),
     revertAndFailToLand: () =>
       this.on(
-        ({ revert, status }) => status === 'delivered' && !revert,
+        // A second revert in one run would deliver the first too, which this model does not know.
+        ({ night, status }) =>
+          status === 'delivered' && !this.expected.some((one) => one.night === night && one.revert),
         (number, one) => {
           one.revert = this.nights.startRevert(number, this.setting.delivery === 'land' ? 'main' : undefined);
           // Only its own clone knows a revert that has not been pushed.
@@ -245,7 +249,7 @@ class Weeks {
     const change = this.setting.isFresh ? '' : 'git show';
     for (const [number, end] of ends) {
       const mustHear = { asked: [ENDS.asked.reason], failed: [ENDS.failed.evidence, change] }[end] ?? [];
-      this.expected[number - 1] = { status: end === 'fixed' ? fixed : 'waits', mustHear };
+      this.expected[number - 1] = { status: end === 'fixed' ? fixed : 'waits', mustHear, night: this.decisions.length };
     }
     if (awaiting) this.expected[awaiting - 1].awaits = asked;
     this.revertBeforeLanding(regretted);
