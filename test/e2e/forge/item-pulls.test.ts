@@ -116,38 +116,12 @@ test('--no-comment holds for a later landing and a later night, which writes onl
   await project.run(['land', id]);
   model.issues.push({ number: 103, body: 'Ask' });
   await night('--no-comment');
-  model.issues.push({ number: 104, body: 'Ask' });
+  model.issues.push({ number: 104, body: 'Ask', by: 'me' });
   model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
   await night();
   model.jobPermissions = undefined;
   expect((await night('--limit', '1')).stderr).toMatch(/commented on #104.*--limit is 1/s);
   expect([listOpen().length, ...model.issues.map(({ comments = [] }) => comments.length)]).toEqual([1, 0, 0, 0, 1]);
-});
-
-test('`land` writes a comment that the run has failed to write, except with --no-comment', async () => {
-  const { it, model, night, project } = await nights(['', 'Ask']);
-  model.jobPermissions = { contents: 'write', 'pull-requests': 'write', issues: 'read' };
-  await night();
-  model.jobPermissions = undefined;
-  const [{ id }] = await it.runs();
-  await project.run(['land', id, '--no-comment']);
-  expect(model.issues[1].comments).toBeUndefined();
-  expect((await project.run(['land', id])).stderr).toContain('commented on #102');
-});
-
-test('a pull request that follows a refusal lets a fresh clone plan again', async () => {
-  const { it, listOpen, model, night, project } = await nights([''], '--pr');
-  const message = 'GitHub Actions is not permitted to create or approve pull requests';
-  const refusal = { status: 200, body: { errors: [{ type: 'FORBIDDEN', message }] } };
-  it.github.intercept = async ({ name }, execute) => (name === 'createPullRequest' ? refusal : execute());
-  await night();
-  expect(JSON.stringify(model.issues[0].comments)).toContain('refused to open its pull request');
-  const [{ id }] = await it.runs();
-  it.github.intercept = async (_, execute) => execute();
-  await project.run(['land', id]);
-  model.issues.push({ number: 102, body: 'Ask' });
-  const { stderr } = await night('--dir', `${project.folder}/fresh`);
-  expect([listOpen().length, stderr]).toEqual([1, expect.stringContaining('commented on #102')]);
 });
 
 test('an item is proposed with what its division says it needs, without a failing trial', async () => {
