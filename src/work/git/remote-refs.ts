@@ -1,7 +1,7 @@
 import { externalError, SwarmError } from '#base/errors/errors.ts';
 import type { GitAnswer } from '#base/shell/git.ts';
 import { FURTHER_VARIABLES } from '#base/shell/git-environment.ts';
-import { gitReason, isAccessRefused, isWrongUrl, lockError } from '#base/shell/git-errors.ts';
+import { gitFailureKind, gitReason, isAccessRefused, isWrongUrl, lockError } from '#base/shell/git-errors.ts';
 import { uploadLfsObjects } from './lfs.ts';
 import { type AbortOptions, gitAt, type RunPlace, settingsAt } from './place.ts';
 import { pushSettings } from './push-options.ts';
@@ -140,8 +140,10 @@ async function failureOf(place: Repository, { output }: GitAnswer, { remote }: R
   await checkRemote(place, remote);
   const locked = lockError(`update a branch in remote ${remote}`, output);
   if (locked !== undefined) return locked;
-  // The remote could not store the objects or the ref, for example because its disk is full.
-  const isFault = /\((?:unpacker error|failed to (?:update ref|lock|write))/.test(output);
+  // The remote has an outage, or could not store the objects or the ref, for example because its disk is full.
+  const isFault =
+    gitFailureKind(output, 'push') === 'unavailable' ||
+    /\((?:unpacker error|failed to (?:update ref|lock|write))/.test(output);
   if (!output.includes('[remote rejected]')) {
     const cause = /^(?:fatal|error|ssh): .*/m.exec(output)?.[0] ?? output;
     if (isAccessRefused(output))

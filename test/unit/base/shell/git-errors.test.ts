@@ -1,12 +1,12 @@
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { git, runGit } from '#base/shell/git.ts';
 import { gitFailureKind } from '#base/shell/git-errors.ts';
-import { listRemote } from '#work/git/remote-refs.ts';
+import { listRemote, pushRefs } from '#work/git/remote-refs.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
 
@@ -90,6 +90,17 @@ test.each([
   { output: 'FAIL: expected OK, but got Internal Server Error', kind: 'git' },
 ])('a push that ends with "$output" has the kind $kind', ({ kind, output }) => {
   expect(gitFailureKind(`${output}\nfatal: the remote end hung up unexpectedly`, 'push')).toBe(kind);
+});
+
+test('a fault of GitHub is an outage for a shared run too', async () => {
+  const [cwd, remote] = [repository(), repository()];
+  git(['remote', 'add', 'origin', remote], { cwd });
+  git(['-c', 'user.name=a', '-c', 'user.email=a@example.test', 'commit', '--allow-empty', '-m', 'a'], { cwd });
+  mkdirSync(join(remote, '.git/hooks'), { recursive: true });
+  writeFileSync(join(remote, '.git/hooks/update'), '#!/bin/sh\necho Internal Server Error; exit 1', { mode: 0o755 });
+  const place = { repository: cwd, root: cwd, run: 'r1' };
+  const pushed = pushRefs(place, [{ ref: 'refs/heads/a', to: 'HEAD' }], { remote: 'origin' });
+  await expect(pushed).rejects.toMatchObject({ kind: 'unavailable' });
 });
 
 test('a host that a filter cannot reach is no outage of the remote', async () => {
