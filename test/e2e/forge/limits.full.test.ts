@@ -1,6 +1,8 @@
+import { chmodSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { FollowedProject } from '../../support/forge/followed-project.ts';
 import { nights } from '../../support/forge/item-nights.ts';
+import { ROOT } from '../../support/process/harness.ts';
 
 const BOTH = ['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102'];
 
@@ -66,4 +68,16 @@ test.each([
   expect(Date.now() - startedAt).toBeLessThan(45_000);
   const [{ result }] = await it.runs();
   expect([it.model.pulls.length, result?.refusal], stdout + stderr).toEqual([pulls, undefined]);
+});
+
+test('the time limit ends the wait for a usage limit', async () => {
+  const { planFile, project } = await FollowedProject.open({ plan: { tasks: [{ id: 'a', prompt: 'Write a.txt.' }] } });
+  project.write('cast.json', JSON.stringify({ isLimited: true }));
+  const script = `#!/bin/sh\nexec node '${ROOT}/test/support/guides/client.mjs' claude '${project.folder}' "$@"`;
+  project.env.RAFT_MANAGER_CLAUDE = project.write('claude', script);
+  chmodSync(project.env.RAFT_MANAGER_CLAUDE, 0o755);
+  const flags = ['--agents', '1', '--executor', 'claude-code', '--sandbox', 'off', '--time-limit', '30s'];
+  const { stderr, stdout } = await project.run(['run', planFile, ...flags]);
+  expect(stdout, stderr).toContain('is paused until');
+  expect(stdout).toContain('is interrupted: reached the time limit of 30 s');
 });
