@@ -37,7 +37,10 @@ test('the issues of a closed pull request are dismissed once, and keep their rea
   for (const [name, value] of Object.entries(github.environment)) vi.stubEnv(name, value);
   const { model } = github;
   model.issues.push({ number: 1 }, { number: 2 }, { number: 3 });
-  const pull = model.open('main', { body: 'Closes #1, Closes #2 (#3)' });
+  const rows = '- Sort. Closes #1\n- Add. Closes #2\n- **open** Paint (#3)';
+  const pull = model.open('main', {
+    body: `<!-- raft-manager -->\n<!-- closing message -->\n${rows}\n<!-- raft-manager -->`,
+  });
   const read = async (first: object, earlier?: object) => {
     const items = [first, { delivery: 'landed' }, {}].map((more, at) => ({
       ...{ id: `item-${at + 1}`, source: `${model.host}/acme/app#${at + 1}`, state: 'done', tasks: [], ...more },
