@@ -77,7 +77,7 @@ export interface IssueSection extends Pick<IssueText, 'id' | 'title'> {
 const HEADING = /^## ((?:item|context)-\d+): \S+#\d+$/;
 const LINKS = /^(?:It needs|Its parent is|It refers to) ((?:item|context)-\d+(?:, (?:item|context)-\d+)*)\.$/;
 const LABELS = /^Selected by the labels: (\[.*\])$/m;
-const REJECTED = /^Its rejected pull requests: (\d+(?:, \d+)*)\.$/m;
+const REJECTED = /^Its rejected pull requests: (#\d+(?:, #\d+)*)\.$/m;
 /** Matches the other lines that `formatIssue` writes below a heading. */
 const BODY_LINE =
   /^(?:$|>|Its pictures: |A comment by \S+(?:| on our pull request|, its reporter, .*):$|An earlier (?:run has|change (?:was|has|is)) [a-z, ]+:$)/;
@@ -138,7 +138,7 @@ function headOf({
     `## ${id}: ${source}`,
     ...links.flatMap(([start, ids]) => (ids.length === 0 ? [] : `${start} ${ids.join(', ')}.`)),
     ...(labels.length === 0 ? [] : [`Selected by the labels: ${asData(labels)}`]),
-    ...(rejectedPulls.length === 0 ? [] : [`Its rejected pull requests: ${rejectedPulls.join(', ')}.`]),
+    ...(rejectedPulls.length === 0 ? [] : [`Its rejected pull requests: #${rejectedPulls.join(', #')}.`]),
     ...(pictures.length === 0 ? [] : [`Its pictures: ${pictures.join(' ')}`]),
   ];
 }
@@ -209,7 +209,7 @@ export function labelsIn({ text }: IssueSection): readonly string[] {
 
 /** The numbers of the rejected pull requests for the issue of a section. */
 export function rejectedPullsIn({ text }: IssueSection): readonly number[] {
-  return REJECTED.exec(text)?.[1]?.split(', ').map(Number) ?? [];
+  return REJECTED.exec(text)?.[1]?.replaceAll('#', '').split(', ').map(Number) ?? [];
 }
 
 /** The quotation of the title and body in a section. */

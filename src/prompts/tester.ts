@@ -279,7 +279,7 @@ function blockOf(finding: Finding): keyof typeof FINDING_BLOCKS | undefined {
 }
 
 const FIELDS = `Your answer has three fields. The user does not know the ids of findings, so keep them out of texts.
-- "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it.
+- "criteria": one entry for each criterion, with its "id", a "status" and "evidence". The status is "met", "unmet" (a use that it covers and that the goal asks for fails) or "blocked" (you could not find out). The evidence is what you ran and saw, in at most 20 words; if it is unmet, name the defects that break it. It may be published on an issue, so write a plain sentence for an outsider, without words such as "base" and "result".
 ${FINDINGS_FIELD}
   - Regressions and defects are sent for repair if they are of high or medium severity. The rest is only shown to the user. A shortcut, such as a stub or a special case for a test, is never low. Code that two tasks wrote twice is a low defect. A wish of your own is no finding.
   - A reproduced regression of high severity, or a new risk to security that is not low, makes its items unmet whatever status you give, until an answer says that it is repaired. In its "items", name those whose changes cause it: without them, it can keep all work from landing. If the user has been told of that very fault and has accepted it, it is a behavior change, and its "quote" has their words.

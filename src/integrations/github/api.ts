@@ -144,10 +144,10 @@ export class PullRequests {
   }
 
   /** Replaces the description with what `change` makes of the current one. */
-  async updateBody({ id, number }: OpenPullRequest, change: (body: string) => string): Promise<void> {
+  async updateBody({ id, number }: OpenPullRequest, change: (body: string) => Promise<string>): Promise<void> {
     const schema = z.object({ repository: z.object({ pullRequest: z.object({ body: z.string() }) }) });
     const before = (await this.#query(BODY, { number }, schema)).repository.pullRequest.body;
-    const input = { pullRequestId: id, body: change(before) };
+    const input = { pullRequestId: id, body: await change(before) };
     if (input.body !== before) dataIn(await this.#send(UPDATE, { input }), z.object({}));
   }
 

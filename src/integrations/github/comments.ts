@@ -137,7 +137,7 @@ export function replyBody(comment: Comment, { commit, outcome, revision, text }:
   const heading = {
     addressed: `addressed in ${commit}`,
     answered: 'no change',
-    'needs-decision': 'the author of this pull request must decide',
+    'needs-decision': 'a maintainer must decide',
   }[outcome];
   return [
     ...(earlier === undefined ? [] : [`${earlier}\n`]),

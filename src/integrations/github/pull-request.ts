@@ -1,4 +1,5 @@
 import { hasKind, ifSwarmError, reworded, SwarmError } from '#base/errors/errors.ts';
+import { hasState } from '#domain/item/item-state.ts';
 import { landCommand } from '#views/landing-text.ts';
 import {
   commitOf,
@@ -16,7 +17,9 @@ import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
 import { itemTitleOf } from '../pull-request/backlog-description.ts';
+import { markdownIn } from '../pull-request/blocks.ts';
 import { bodyOf, bodyWithin, titleOf } from '../pull-request/description.ts';
+import { markGenerated, markTemplate, noteLaterCommits } from '../pull-request/later-commits.ts';
 import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } from '../pull-request/port.ts';
 import { asRefusal, commitToPublish, publish } from '../pull-request/push.ts';
 import { baseRemoteOf, HOSTED, overridingRepository, pushRemoteOf } from '../pull-request/remotes.ts';
@@ -81,14 +84,14 @@ async function currentLogin(gh: Tool): Promise<string> {
  * @throws SwarmError if git or `gh` fails, with a message that says which step failed.
  */
 export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<PullRequest> {
-  const { confirm, place, plan, prePush, signal, tasks } = work;
+  const { confirm, place, plan, prePush, signal } = work;
   const { base, remote } = plan;
   const branch = work.pull?.branch ?? toRemoteBranch(resultBranch(place.run), plan);
   let step = 'open a pull request';
   try {
     const repository = await findGithubRepository(gh);
     const pulls = new PullRequests(gh, { repository, base, fork: await forkOwner(gh, { place, remote, repository }) });
-    const commit = await commitToPublish(place);
+    const commit = (await gitAt(place, ['rev-parse', await commitToPublish(place)])).stdout.trim();
     const open = (await pulls.find(branch)) ?? (work.pull ? undefined : await findContinued(pulls, place, commit));
     if (open !== undefined) step = `update pull request ${open.url}`;
     const head = open?.headRefName ?? branch;
@@ -96,15 +99,15 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
     const hasRepairs = work.isFollowed === true && tip !== commit && (await isAncestor(place, commit, tip));
     const push = { commit, confirm, expected: open === undefined ? work.replaces : undefined, prePush, remote, signal };
     if (!hasRepairs) await publish(place, { ...push, ref: `refs/heads/${head}` });
-    const describe = (before: string): string => bodyOf(work, repository.path, before);
+    const describe = (before: string): string => markGenerated(bodyOf(work, repository.path, before), commit);
     if (open === undefined) {
-      const title = work.pull ? itemTitleOf(work.pull) : titleOf(tasks, work.goal);
-      const body = describe(await readFilledTemplate(pulls, work));
+      const body = describe(markTemplate(await readFilledTemplate(pulls, work, repository), commit));
       await confirm?.();
-      return { url: await pulls.create({ head, title, body }).catch(markRefusal), change: 'opened' };
+      return { url: await pulls.create({ head, title: chooseTitle(work), body }).catch(markRefusal), change: 'opened' };
     }
     step = `update the description of pull request ${open.url}, whose commits were pushed`;
-    await pulls.updateBody(open, describe);
+    const now = { place, head: hasRepairs ? tip : commit, tip };
+    await pulls.updateBody(open, (before) => noteLaterCommits(describe(before), now));
     return { url: open.url, change: 'updated' };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
@@ -112,13 +115,20 @@ export async function openPullRequest(gh: Tool, work: PullRequestWork): Promise<
   }
 }
 
+function chooseTitle({ goal, pull, tasks }: PullRequestWork): string {
+  return pull ? itemTitleOf(pull) : titleOf(tasks, goal);
+}
+
 /** The repository's template, with the answers of `work` if it has any. Empty if there is no template. */
-async function readFilledTemplate(pulls: PullRequests, work: PullRequestWork): Promise<string> {
+async function readFilledTemplate(pulls: PullRequests, work: PullRequestWork, { path }: Repository): Promise<string> {
   const template = (await pulls.template()).replace(/\r\n?/g, '\n');
   if (template === '') return '';
   const answers = await work.answerTemplate?.({ report: bodyWithin(work, MAX_REPORT_CHARS), template });
   if (work.signal?.aborted) throw new SwarmError('STOPPED', 'interrupted');
-  return answers ? (await import('../pull-request/template.ts')).fillTemplate(template, answers) : template;
+  const items = work.goal?.items?.filter((item) => work.pull?.items.includes(item.id) ?? hasState(item, 'done')) ?? [];
+  const issues = items.flatMap(({ source }) => markdownIn(path).issue(source) ?? []);
+  const { fillTemplate } = await import('../pull-request/template.ts');
+  return fillTemplate(template, answers ?? { answers: [], ticks: [] }, issues);
 }
 
 function markRefusal(error: unknown): never {
@@ -136,7 +146,7 @@ export async function findPullRequests(
   return { pulls: new PullRequests(gh, { repository, base: undefined, fork }), repository };
 }
 
-/** Pushes further commits to an open pull request. @throws as `openPullRequest` */
+/** Pushes further commits to an open pull request, and lists them in its description. @throws as `openPullRequest` */
 async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }: Addition): Promise<PullRequest> {
   try {
     const { pulls, repository } = await findPullRequests(gh, place, push.remote);
@@ -147,13 +157,17 @@ async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }:
         `it is no longer open; open another with "${landCommand(place.run, { pr: true })}"`,
       );
     }
-    if (tip !== push.commit && (await isMergedInto(place, tip, push.commit))) {
+    const head = tip !== push.commit && (await isMergedInto(place, tip, push.commit)) ? push.commit : tip;
+    if (head !== tip) {
       if (await pulls.isQueued(open)) {
         throw new SwarmError('WRONG_STATE', 'a push would remove it from the merge queue', {}, 'contention');
       }
       await publish(place, { ...push, expected: tip, ref: `refs/heads/${branch}` });
     }
-    if (work !== undefined) await pulls.updateBody(open, (before) => bodyOf(work, repository.path, before));
+    await pulls.updateBody(open, async (before) => {
+      const noted = await noteLaterCommits(before, { place, head, tip });
+      return work === undefined ? noted : markGenerated(bodyOf(work, repository.path, noted), head);
+    });
     return { url: open.url, change: 'updated' };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;

@@ -43,6 +43,8 @@ export type TemplateQuestion = Readonly<Record<'report' | 'template', string>>;
 export interface TemplateAnswers {
   readonly answers: readonly { readonly line: number; readonly text: string }[];
   readonly ticks: readonly number[];
+  /** Whether every commit has a `Signed-off-by` trailer. Git says this, and not the model. */
+  readonly isSignedOff?: boolean;
 }
 
 export interface Addition extends Pick<PullRequestWork, 'confirm' | 'place' | 'prePush' | 'signal'> {
@@ -51,7 +53,7 @@ export interface Addition extends Pick<PullRequestWork, 'confirm' | 'place' | 'p
   /** The tip of `branch` in the remote. `commit` contains it, unless the branch has the same changes already. */
   readonly tip: string;
   readonly commit: string;
-  /** Replaces the generated part of the description. Default: it stays as it is. */
+  /** Replaces the generated part of the description. Default: it stays, below a notice of the later commits. */
   readonly work?: Work | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Inserts a model's answers into a repository's template for descriptions. The model only names lines, so every word of the
- * template stays, and its own words are escaped like any other text of an agent.
+ * Inserts a model's answers into a repository's template for descriptions. The model only names lines, so it changes no word of the
+ * template, and its own words are escaped like any other text of an agent.
  */
 
 import type { Nodes } from 'mdast';
@@ -26,8 +26,23 @@ const LIST_MARKER = /^(?:[-*]|\d{1,2}\.) /;
 const ATTESTATION =
   /\b(?:read|(?:self-?)?review\w*|approv\w+|agree\w*|accept(?:s|ed)?|acknowledge\w*|(?:certif|confirm|attest|declar|consent)\w*|underst\w+|aware|sign(?:ed)?|CLA|DCO|licen[cs]\w+|copyright|conduct|searched|manual(?:ly)?|by hand|locally|personally|myself|humans?|AI|LLMs?)\b/i;
 
-/** `template`, whose lines end with `\n`, with the answers and the permitted ticks. Lines that it lacks are ignored. */
-export function fillTemplate(template: string, { answers, ticks }: TemplateAnswers): string {
+const SIGN_OFF = /\bsign(?:ed)?[- ]?off\b/gi;
+
+/** A line that is only a closing keyword with a placeholder, such as `Fixes #(issue)`, `Closes #` or `Resolves: #XXX`. */
+const ISSUE_PLACEHOLDER =
+  /^([-*] )?[*_]*(?:fix(?:e[sd])?|(?:close|resolve)[sd]?)[:*_ ]+# ?(?:[([{<][^\n)\]}>]*[)\]}>]|[a-z_?.…-]+)?\.?\s*$/i;
+
+/**
+ * `template`, whose lines end with `\n`, with the answers and the permitted ticks. Lines that it lacks are ignored.
+ *
+ * A placeholder for issues gives way to `issues`, such as `#7`, without its keyword. Only the generated part closes issues,
+ * because an update rewrites that if an item is taken out.
+ */
+export function fillTemplate(
+  template: string,
+  { answers, isSignedOff = false, ticks }: TemplateAnswers,
+  issues: readonly string[] = [],
+): string {
   const lines = template.split('\n');
   const blocks = listBlocks(
     fromMarkdown(template, { extensions: [gfmTable()], mdastExtensions: [gfmTableFromMarkdown()] }),
@@ -35,7 +50,7 @@ export function fillTemplate(template: string, { answers, ticks }: TemplateAnswe
   const findBlock = (line: number): Block | undefined => blocks.find(({ end, start }) => start <= line && line <= end);
   for (const line of ticks) {
     const { end, start, type } = findBlock(line) ?? {};
-    if (type === 'paragraph' && start === line && !ATTESTATION.test(lines.slice(line - 1, end).join(' ')))
+    if (type === 'paragraph' && start === line && mayTick(lines.slice(line - 1, end).join(' '), { isSignedOff }))
       lines[line - 1] = lines[line - 1]?.replace(EMPTY_BOX, '$1[x]') ?? '';
   }
   const inserted = new Map<number, string[]>();
@@ -52,7 +67,17 @@ export function fillTemplate(template: string, { answers, ticks }: TemplateAnswe
     const texts = inserted.get(at + 1);
     return texts === undefined ? line : [line, ...texts].join('\n\n') + (lines[at + 1]?.trim() ? '\n' : '');
   };
-  return lines.map(withAnswers).join('\n');
+  const withIssues = (line: string, at: number): string => {
+    const filled = line.replace(ISSUE_PLACEHOLDER, issues.length === 0 ? '' : `$1For ${issues.join(', ')}.`);
+    return filled !== line && findBlock(at + 1)?.type === 'paragraph' ? filled : line;
+  };
+  return lines.map(withIssues).map(withAnswers).join('\n');
+}
+
+/** Whether a model may tick the box with this text. That the commits are signed off is a fact, for which nobody needs to vouch. */
+function mayTick(box: string, { isSignedOff }: { readonly isSignedOff: boolean }): boolean {
+  const rest = box.replace(SIGN_OFF, '');
+  return !ATTESTATION.test(rest) && (rest === box || (isSignedOff && /\bcommit/i.test(box)));
 }
 
 /** A block of Markdown that contains no other, with its first and last line, counted from 1. */

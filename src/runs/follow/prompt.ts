@@ -86,8 +86,8 @@ const COMMENTS =
 const ANSWERS = `Answer every comment in the summary of your result, each in one line that starts with its number N, in one of these forms:
 [N] changed: what you changed
 [N] answered: your answer, or why no change is needed
-[N] decide: a choice that only the person who owns the pull request can make
-Each line is posted as your reply to that reviewer, so write one to three plain sentences for them. Use "decide" instead of stopping with a question, and do the rest. If you change no file, the summary must have these lines all the same. Repeat all of them after a follow-up.`;
+[N] decide: a choice that only a maintainer can make
+Each line is posted as your reply to that reviewer, so write one to three plain sentences for them. You cannot edit the description of the pull request: it gets a list of the later commits, and a maintainer can change the rest. Use "decide" instead of stopping with a question, and do the rest. If you change no file, the summary must have these lines all the same. Repeat all of them after a follow-up.`;
 
 /** Introduces the prompt of a repair that continues an open item. */
 export const ANSWER_NOTICE =

@@ -30,11 +30,19 @@ export function writeRoundNote(
   const checks = tried.filter(([key]) => key !== CONFLICT_KEY).length;
   const parts = [
     ...(checks > 0 ? [counted(checks, 'failed check')] : []),
-    ...(checks < tried.length ? ['the conflict with the base'] : []),
+    ...(checks < tried.length ? ['the merge conflict with the target branch'] : []),
   ];
   const subject = `An agent has worked on ${parts.join(' and ') || 'the comments of bots'}`;
+  // A round that resolves the conflict does not count as a try at it.
+  const isResolved = (after.tries.counts[CONFLICT_KEY] ?? 0) <= (before.tries.counts[CONFLICT_KEY] ?? 0);
+  const conflict = isResolved ? 'The conflict is resolved.' : 'The conflict is not resolved yet.';
+  const outcomes = [
+    `${subject}. The latest commit is ${head}.`,
+    ...(checks < tried.length ? [conflict] : []),
+    ...(checks > 0 ? ['The checks of that commit will show whether the fix works.'] : []),
+  ];
   const text = tried.some(([, { revision }]) => revision.startsWith(head))
     ? `${subject}, but no change was pushed. It is not tried again until someone pushes a commit, or says in a comment what to do.`
-    : `${subject}. The latest commit is ${head}.`;
+    : outcomes.join(' ');
   return { text, data: JSON.stringify({ format: 1, head, answers: Object.fromEntries(answers), tries: after.tries }) };
 }

@@ -66,10 +66,11 @@ async function ask(
   if (context.timeLimit && stopTimeOf(context.timeLimit) - Date.now() < WRITER_TIMEOUT_MS + RESERVED_MS)
     return 'the time limit is near';
   const goal = wholeGoal({ text: run.plannedGoal?.text ?? task.goal, specification: await store.specification() });
+  const commits = await describeCommits(work, work.baseTip ?? run.base);
   const message = templateMessage({
     ...question,
     request: describeRequest(work, { coders, goal }),
-    commits: await describeCommits(work, work.baseTip ?? run.base),
+    commits: commits.join('\n'),
   });
   const { answer, failure, usage } = await callWriter(
     { question: { message, rules: TEMPLATE_RULES, schema: SCHEMA }, run, signal, task },
@@ -77,7 +78,9 @@ async function ask(
   );
   if (usage !== undefined) await store.addUsage(task.id, usage);
   if (answer === undefined) return failure && `its agent has failed: ${failure}`;
-  return answersSchema.safeParse(answer).data ?? 'its agent did not answer in the required format';
+  const { data } = answersSchema.safeParse(answer);
+  if (data === undefined) return 'its agent did not answer in the required format';
+  return { ...data, isSignedOff: commits.every((commit) => /^Signed-off-by: /m.test(commit)) };
 }
 
 /** The merged tasks with a prompt that have a commit in the pull request, oldest first. */
@@ -103,8 +106,8 @@ function describeRequest(
   return issues.length === 0 ? goal : own.map(quotedIssueText).join('\n\n');
 }
 
-/** The messages of the commits with the names of their files. It has no patch, since models may not read every file. */
-async function describeCommits({ place, pull }: PullRequestWork, base: string | null): Promise<string> {
+/** The message of each commit with the names of its files. It has no patch, since models may not read every file. */
+async function describeCommits({ place, pull }: PullRequestWork, base: string | null): Promise<readonly string[]> {
   const range = pull
     ? ['--no-walk=unsorted', ...pull.commits.map(({ to }) => to)]
     : ['--reverse', `${base}..${place.head}`];
@@ -113,8 +116,8 @@ async function describeCommits({ place, pull }: PullRequestWork, base: string | 
     '--no-show-signature',
     '--no-color',
     '--encoding=UTF-8',
-    '--format=%B',
+    '--format=%x00%B',
     '--name-status',
   ];
-  return (await gitAt(place, ['log', ...format, ...range, '--'])).stdout.trim();
+  return (await gitAt(place, ['log', ...format, ...range, '--'])).stdout.split('\0').slice(1);
 }

@@ -5,6 +5,7 @@ import { listMergedCommits } from '#domain/item/division.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { hasState, isClaimed } from '#domain/item/item-state.ts';
 import type { ItemPull } from '#domain/item/pulls.ts';
+import { countsText } from '../evidence-text.ts';
 import type { Markup } from '../markup.ts';
 import { proofText } from '../proof-text.ts';
 import type { Report } from '../report-facts.ts';
@@ -75,10 +76,21 @@ function listChecks(
     commands.length === 0
       ? 'It is not verified: no verify command was set.'
       : `${commands.join(' and ')} passes with this change alone, in a clean checkout.`,
+    ...listSkips(tasks, markup),
     isJudged
-      ? 'The tester judged it together with the other work of the night, and not alone.'
+      ? 'The tester is an agent that tries the change. It judged it together with the other changes made at the same time, and did not try this pull request by itself.'
       : 'No tester has judged it.',
   ];
+}
+
+/** For each verify command that skips tests, how many. They are counted only where the work of the whole run is merged. */
+function listSkips(tasks: Report['tasks'], markup: Markup): readonly string[] {
+  const verifications = tasks.flatMap(({ evidence }) => evidence?.verification ?? []);
+  return [...new Map(verifications.map(({ command, tests }) => [command, tests]))].flatMap(([command, tests]) =>
+    tests?.skipped
+      ? `${markup.code(command)} skips tests. With the other changes made at the same time: ${countsText(tests, 'named')}.`
+      : [],
+  );
 }
 
 function explainSharing({ commits, reason }: ItemPull, count: number): readonly string[] {

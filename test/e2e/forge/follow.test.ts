@@ -61,7 +61,7 @@ test('a failed check, a conflict and comments of all kinds go into one round, an
     onB: [`${marked} addressed in ${repair}. done as asked`],
     listedBot: [`${marked} addressed in ${repair}. done as asked`],
     question: [`${marked} no change. See @\u200Bbob, fixes #\u200B7. /\u200Bdeploy`],
-    choice: [`${marked} the author of this pull request must decide. Both are in use.`],
+    choice: [`${marked} a maintainer must decide. Both are in use.`],
     stranger: [],
     otherBot: [],
   });

@@ -14,7 +14,7 @@ test('an edited comment is answered again in the same reply, and a follow-up joi
   await it.reply(comment, /addressed in.*addressed in/s);
   expect({ file: it.file('a.txt'), comments: thread.comments.length }).toEqual({ file: 'two', comments: 2 });
 
-  const description = model.pull.body;
+  const description = model.pull.body.split('<!-- end of later commits -->')[1];
   const { runId } = await json<{ runId: string }>(project, ['task', 'follow-up', `${id}/b`, 'More', '--id', 'c']);
   await eventually(
     'the follow-up to land',
@@ -24,8 +24,9 @@ test('an edited comment is answered again in the same reply, and a follow-up joi
     c: 'c',
     a: 'two',
     pulls: 1,
-    body: description,
+    body: expect.stringContaining(description ?? 'a notice of the repairs'),
   });
+  expect(model.pull.body).toContain(`> - ${model.headOf().slice(0, 8)} `);
 
   // As with GitHub's setting that deletes merged branches.
   model.squash(model.pull, 'CLOSED');

@@ -153,7 +153,7 @@ test.each([1, 30_000])('a section with %i lines tells the texts that it quotes f
 });
 
 test('a section has the rejected pull requests of its issue, which its text cannot forge', () => {
-  const body = 'Its rejected pull requests: 9.';
+  const body = 'Its rejected pull requests: #9.';
   const goal = goalOf(format(1, body, { rejectedPulls: [4, 7] }), format(2, body));
   expect(splitGoal(goal).filter(isSection).map(rejectedPullsIn)).toEqual([[4, 7], []]);
 });

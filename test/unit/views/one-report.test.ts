@@ -42,6 +42,15 @@ function formsOf({ concerns = [], goal = {}, item = {}, notices = [], task = {} 
   };
 }
 
+test('the pull request of an item says that tests were skipped', () => {
+  const textWith = (skipped: number) => {
+    const verification = { command: 'make', tree: 't', batchSize: 1, tests: { passed: 43, failed: 0, skipped } };
+    return formsOf({ task: { evidence: { ...EVIDENCE, verification } } }).ofPull();
+  };
+  expect(textWith(41)).toMatch(/make skips tests.*43 tests passed, 41 skipped/);
+  expect(textWith(0)).not.toContain('skip');
+});
+
 const reviewed = (limit: object) => ({ evidence: { ...EVIDENCE, reviews: [{ ...REVIEW, ...limit }] } });
 
 test.each([

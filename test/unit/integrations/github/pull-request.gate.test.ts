@@ -216,11 +216,12 @@ test('a failure names the step and its cause, and a list that cannot be read is 
 });
 
 test("a description starts with the repository's template as it is, also after an update", async () => {
-  const { gh, github, open, work } = await withRemote();
+  const { gh, github, open, repository, work } = await withRemote();
   const form = '## Checklist\n- [ ] Tests pass';
+  const rule = `\n\n<!-- raft-manager describes ${repository.git('rev-parse', 'raft/r1/result')} -->\n\n---\n\n`;
   for (const { start, templates } of [
-    { templates: { 'bug.md': 'Bug', 'PULL_REQUEST_TEMPLATE.md': `${form}\n` }, start: `${form}\n\n` },
-    { templates: { 'bug.md': 'Bug' }, start: 'Bug\n\n' },
+    { templates: { 'bug.md': 'Bug', 'PULL_REQUEST_TEMPLATE.md': `${form}\n` }, start: `${form}${rule}` },
+    { templates: { 'bug.md': 'Bug' }, start: `Bug${rule}` },
     { templates: { 'bug.md': 'Bug', 'feature.md': 'Feature' }, start: '' },
   ]) {
     open.length = 0;

@@ -49,3 +49,24 @@ test('endless answers leave room for the generated part', () => {
   const answers = Array.from({ length: 1_000 }, () => ({ line: 1, text: 'word '.repeat(100) }));
   expect(fillTemplate('## Why', { answers, ticks: [] }).length).toBeLessThan(13_000);
 });
+
+test.each([
+  { box: '- [ ] My commits are signed off (`git commit -s`)', isSignedOff: true, isTicked: true },
+  { box: '- [ ] My commits have a signoff', isSignedOff: false, isTicked: false },
+  { box: '- [ ] I agree to the DCO, and my commits are signed off', isSignedOff: true, isTicked: false },
+  { box: '- [ ] Design has signed off', isSignedOff: true, isTicked: false },
+])('with sign-offs $isSignedOff, the model may tick $box: $isTicked', ({ box, isSignedOff, isTicked }) => {
+  expect(fillTemplate(box, { answers: [], isSignedOff, ticks: [1] }).includes('[x]')).toBe(isTicked);
+});
+
+test.each([
+  ...['Fixes #(issue)', 'Fixes # (issue)', 'Closes #', '**Resolves:** #XXX', 'Closes #<!-- number -->'].map(
+    (template) => ({ template, filled: 'For #7, #8.', without: '' }),
+  ),
+  ...['Fixes #12', '<!--\nFixes #(issue)\n-->', 'Write "Fixes #N" here.'].map((template) => ({
+    ...{ template, filled: template, without: template },
+  })),
+])('$template becomes $filled, which closes nothing new', ({ filled, template, without }) => {
+  const none = { answers: [], ticks: [] };
+  expect([fillTemplate(template, none, ['#7', '#8']), fillTemplate(template, none)]).toEqual([filled, without]);
+});
