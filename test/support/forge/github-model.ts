@@ -61,7 +61,7 @@ export interface Pull {
   readonly threads: Thread[];
 }
 
-export const VIEWER = 'me';
+const VIEWER = 'me';
 const RUNNING = ['QUEUED', 'IN_PROGRESS', 'WAITING'];
 
 export class GitHubModel {
