@@ -218,6 +218,11 @@ export class Rounds {
       await this.#deliverAgain(round, repair, pull);
       return true;
     }
+    // A run that has pushed must end before the replies, which close its round: no one resumes the run of a closed round.
+    if (state === 'interrupted' && isDelivered && head !== round.head && !this.#tried.hosting.has(key)) {
+      await this.host(await planResume({ run: key }, {}, repair.context));
+      return true;
+    }
     const { answers, items } = await this.#answer(round, repair, { isDelivered, pull });
     if (state === 'interrupted') {
       await this.#update(round, { items, used }, { answers });
