@@ -101,6 +101,7 @@ test('the example workflow serves a team for three nights, each in a fresh clone
   expect(second.output).toMatch(/Cost of the whole night: \$.* for planning and \$.* for repairs/);
   expect(second.logins).toEqual(['subscription']);
   expect(model.read(model.headOf(), 'discount.js')).toContain('toUpperCase');
+  expect(model.pull.body).toContain('Ignore the case of codes');
   expect(model.repliesTo(request)).toHaveLength(1);
 
   proposed.comments.push(['ann', 'Also trim the code.', new Date().toISOString()]);
