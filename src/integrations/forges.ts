@@ -107,7 +107,10 @@ export async function openerFor(
       const answerTemplate = async (question: TemplateQuestion) => filter(await work.answerTemplate?.(question));
       return opener.open({ ...filter(work), answerTemplate, baseTip, place, plan, recordedUrl, replaces });
     },
-    add: async ({ work, ...push }) => opener.add({ ...push, work: work && (await openFilter())(work) }),
+    async add({ tries, work, ...push }) {
+      const text = (work ?? tries) && (await openFilter())({ tries, work });
+      return opener.add({ ...push, ...text });
+    },
   };
 }
 

@@ -16,6 +16,7 @@ import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
+import { findTryRecord, renewTryRecord } from '../issues/try-record.ts';
 import { itemTitleOf } from '../pull-request/backlog-description.ts';
 import { markdownIn } from '../pull-request/blocks.ts';
 import { bodyOf, bodyWithin, titleOf } from '../pull-request/description.ts';
@@ -24,6 +25,7 @@ import type { Addition, Opener, PullRequest, PullRequestPlan, PullRequestWork } 
 import { asRefusal, commitToPublish, publish } from '../pull-request/push.ts';
 import { baseRemoteOf, HOSTED, overridingRepository, pushRemoteOf } from '../pull-request/remotes.ts';
 import { type OpenPullRequest, PullRequests } from './api.ts';
+import { readEarlierVersions } from './description-history.ts';
 
 /** The length of the generated part as the model that fills in a template reads it. */
 const MAX_REPORT_CHARS = 16_000;
@@ -147,7 +149,8 @@ export async function findPullRequests(
 }
 
 /** Pushes further commits to an open pull request, and lists them in its description. @throws as `openPullRequest` */
-async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }: Addition): Promise<PullRequest> {
+async function addToPullRequest(gh: Tool, addition: Addition): Promise<PullRequest> {
+  const { branch, place, tip, tries, work, ...push } = addition;
   try {
     const { pulls, repository } = await findPullRequests(gh, place, push.remote);
     const open = await pulls.find(branch);
@@ -166,13 +169,21 @@ async function addToPullRequest(gh: Tool, { branch, place, tip, work, ...push }:
     }
     await pulls.updateBody(open, async (before) => {
       const noted = await noteLaterCommits(before, { place, head, tip });
-      return work === undefined ? noted : markGenerated(bodyOf(work, repository.path, noted), head);
+      if (work !== undefined) return markGenerated(bodyOf(work, repository.path, noted), head);
+      if (!tries?.length) return noted;
+      const record = findTryRecord(noted) ?? (await findRemovedRecord(open.url, { gh, repository }));
+      return record ? renewTryRecord(noted, { path: repository.path, record, tries }) : noted;
     });
     return { url: open.url, change: 'updated' };
   } catch (error) {
     if (!(error instanceof SwarmError)) throw error;
     throw reworded(error, `failed to update the pull request of ${branch}: ${error.message}`);
   }
+}
+
+/** The latest record in the history of a description. */
+async function findRemovedRecord(url: string, access: { readonly gh: Tool; readonly repository: Repository }) {
+  return (await readEarlierVersions([url], access)).get(url)?.map(findTryRecord).find(Boolean);
 }
 
 /** The first open pull request whose head is the run's own under an earlier prefix, or a result branch that `commit` contains. */

@@ -98,6 +98,20 @@ export function findTryRecord(text: string): TryRecord | undefined {
   return data && { ...data, line };
 }
 
+/**
+ * The description `body` with `tries` in its record, instead of the earlier ones at their issues. If an edit has removed `record`,
+ * it is added again. One that this release cannot read stays as it is.
+ */
+export function renewTryRecord(
+  body: string,
+  { path, record, tries }: { readonly path: string; readonly record: TryRecord; readonly tries: readonly IssueTry[] },
+): string {
+  const earlier = listRecordedTries(record, { path, createdAt: 0, pullRequest: '' });
+  if (earlier.some(({ isUnreadable }) => isUnreadable)) return body;
+  const line = formatTryRecord([...earlier, ...tries], path);
+  return body.includes(record.line) ? body.replaceAll(record.line, () => line) : `${body}\n\n${line}`;
+}
+
 interface RecordPlace {
   /** The repository of the issues. */
   readonly path: string;

@@ -35,7 +35,7 @@ export function listPullTries(
 /** Whether an edit may have removed what `listPullTries` reads from a description. One without issues never had a record. */
 export function mayHaveLostRecord(body: string): boolean {
   const { generated } = splitDescription(body);
-  return findTryRecord(body) === undefined && (generated === '' || /#\d/.test(generated));
+  return generated === '' || (findTryRecord(body) === undefined && /#\d/.test(generated));
 }
 
 /**

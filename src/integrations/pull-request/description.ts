@@ -98,13 +98,20 @@ export function bodyOf(work: Work, path: string, before = ''): string {
   throw new SwarmError('LIMIT_EXCEEDED', message);
 }
 
-/** The record of the tries of `work`. It keeps those of `before` at other issues, whose runs this clone may lack. */
+/** The record of the tries of `work`. It keeps those of `before` at other issues, and later additions to its own fixes. */
 function recordOf(work: Work, path: string, before: string): string {
   const record = findTryRecord(before);
   const earlier = record ? listRecordedTries(record, { path, createdAt: 0, pullRequest: '' }) : [];
   const known = new Set(work.tries?.map(({ source }) => source));
   const kept = earlier.filter(({ isUnreadable, source }) => !isUnreadable && !known.has(source));
-  return formatTryRecord([...kept, ...listProposedTries(work)], path);
+  const proposed = listProposedTries(work).map((own) => earlier.find((one) => addsTo(one, own)) ?? own);
+  return formatTryRecord([...kept, ...proposed], path);
+}
+
+/** Whether `later` has added to a fix that still stands. */
+function addsTo(later: IssueTry, { outcome, pendingRevert, source, startedAt }: IssueTry): boolean {
+  const isLaterFix = later.source === source && later.startedAt > startedAt && later.outcome === 'fixed';
+  return isLaterFix && outcome === 'fixed' && pendingRevert === undefined;
 }
 
 /** The generated part of the description, cut to `maxChars`. It closes no issue without `path`, and ends with `record`. */

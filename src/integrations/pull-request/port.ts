@@ -1,4 +1,5 @@
 /** The port through which a run opens its pull request. `../forges.ts` selects the adapter. */
+import type { IssueTry } from '#domain/item/issue-try.ts';
 import type { RunWorktrees } from '#swarm/data-dir/run-folder.ts';
 import type { RunPlace } from '#work/git/place.ts';
 import type { Work } from './description.ts';
@@ -55,6 +56,8 @@ export interface Addition extends Pick<PullRequestWork, 'confirm' | 'place' | 'p
   readonly commit: string;
   /** Replaces the generated part of the description. Default: it stays, below a notice of the later commits. */
   readonly work?: Work | undefined;
+  /** Without `work`: the tries that have added to the fixes of its issues. They replace the earlier ones in its record. */
+  readonly tries?: readonly IssueTry[] | undefined;
 }
 
 /** The pull requests of one repository on its forge. A method that fails throws a SwarmError. */

@@ -4,6 +4,7 @@ import { undoesMergedWork } from '#domain/item/delivery.ts';
 import { pullRequestOf } from '#domain/run/run.ts';
 import type { Work } from '#integrations/pull-request/description.ts';
 import type { Addition, PullRequestPlan } from '#integrations/pull-request/port.ts';
+import { listProposedTries } from '#integrations/pull-request/proposed-tries.ts';
 import { type Blocker, type Delivery, isMismatch } from '#views/landing-outcome.ts';
 import { isRemoteNameOf, resultBranch, toRemoteBranch } from '#work/git/place.ts';
 import { readLog } from '#work/worktree/record/task-commits.ts';
@@ -138,7 +139,8 @@ async function add(options: StepOptions, plan: PullRequestPlan): Promise<Noted<D
     if (isMismatch(update)) return { kind: 'pull-branch-moved', mismatch: update } as const;
     if (update.kind !== 'current') return update;
     const work = await workToDescribe(options, plan);
-    return { ...update, work, place: result.place, prePush: worktrees.prePush, signal };
+    const tries = work === undefined ? await listAddedTries(options) : undefined;
+    return { ...update, tries, work, place: result.place, prePush: worktrees.prePush, signal };
   });
   if (value.kind !== 'current') return { notices, value: await failedAt('add', value, options) };
   if (signal.aborted) return { notices, value: await failedAt('add', INTERRUPTED, options) };
@@ -162,6 +164,12 @@ async function workToDescribe(options: StepOptions, plan: PullRequestPlan): Prom
   const base = await fetchBase(worktrees, plan, signal);
   const [baseCommits, commitCount] = [await baseLackedBy(options, base), await countCommits(options, base)];
   return { ...(await describedWork(context, store)), baseCommits, commitCount };
+}
+
+/** The tries of a run that adds to the fixes of issues. Any other outcome leaves the earlier fix in the pull request. */
+async function listAddedTries({ context, run, store }: StepOptions): Promise<Addition['tries']> {
+  if (run.goal?.items === undefined) return undefined;
+  return listProposedTries(await describedWork(context, store)).filter(({ outcome }) => outcome === 'fixed');
 }
 
 /** The number of commits that the result has and `base` lacks. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findRecordComments, listOwnComments } from '#integrations/issues/own-comments.ts';
-import { findTryRecord, formatTryRecord, listRecordedTries } from '#integrations/issues/try-record.ts';
+import { findTryRecord, formatTryRecord, listRecordedTries, renewTryRecord } from '#integrations/issues/try-record.ts';
 import { listPullTries } from '#integrations/pull-request/described-tries.ts';
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { listProposedTries } from '#integrations/pull-request/proposed-tries.ts';
@@ -148,4 +148,17 @@ test('an update of a description keeps the tries of other runs, and drops one th
   const second = describe({ tries: [tryAt(2, { outcome: 'fixed' })] }, describe({ tries: [tryAt(1), tryAt(2)] }));
   expect(read(second).map(({ outcome }) => outcome)).toEqual(['asked', 'fixed']);
   expect(read(describe({ tries: [tryAt(2)], pull: { items: [] } }, second))).toMatchObject([tryAt(1)]);
+});
+
+test('an addition renews only its own entry, which outlasts a new description of the earlier fix', () => {
+  const [first, added] = [tryAt(1, { outcome: 'fixed' }), tryAt(1, { outcome: 'fixed', startedAt: 9, account: '$&' })];
+  const describe = (own, before = '') => bodyOf({ tasks: [], tries: [own, tryAt(2)], verify: [] }, path, before);
+  const opened = describe(first);
+  const renew = (body: string) => renewTryRecord(body, { path, record: findTryRecord(opened), tries: [added] });
+  for (const body of [renew(opened), renew('All mine.'), describe(first, renew(opened))])
+    expect(read(body)).toMatchObject([added, tryAt(2)]);
+  const reverted = { ...first, outcome: 'reverted' };
+  expect(read(describe(reverted, renew(opened)))).toMatchObject([reverted, tryAt(2)]);
+  const newer = opened.replace('"format":1', '"format":2');
+  expect(renewTryRecord(newer, { path, record: findTryRecord(newer), tries: [added] })).toBe(newer);
 });
