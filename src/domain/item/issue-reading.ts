@@ -50,6 +50,11 @@ export function isHeldBack(reading: IssueReading | undefined, id: string): boole
   return reading?.changes.some(({ causes, item }) => item === id && causes?.includes('held-back')) === true;
 }
 
+/** Whether work is held back and stays in the result, as it does if each item has its own pull request. */
+export function keepsHeldBackWork(reading: IssueReading | undefined): boolean {
+  return reading?.changes.some(({ causes, isNotPlanned }) => causes?.includes('held-back') && !isNotPlanned) === true;
+}
+
 /** Corrects the reason of the items that were taken out like those that are not planned. Their task does not tell them apart. */
 export function withDismissalReasons(items: readonly ItemJson[], { changes }: IssueReading): readonly ItemJson[] {
   return items.map((item) => {

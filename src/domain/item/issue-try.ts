@@ -10,7 +10,7 @@ import { listKeptCommits } from './delivery.ts';
 import { listMergedCommits } from './division.ts';
 import { isFixedItem, whyNotFixed } from './fixed.ts';
 import type { IssueMark } from './issue-mark.ts';
-import { isHeldBack } from './issue-reading.ts';
+import { isHeldBack, keepsHeldBackWork } from './issue-reading.ts';
 import type { ItemJson } from './item.ts';
 import { itemState } from './item-state.ts';
 import { findProposedCommit } from './pulls.ts';
@@ -88,6 +88,8 @@ export function listIssueTries(
   ];
   // Nobody may be there to resume a night that has not delivered its work in time.
   const hasRunOutOfTime = state === 'interrupted' && run.budget.reserve?.of === 'time';
+  // GitHub has no record of work that is held back, or that needs such work, so every clone plans it again.
+  const isWithheld = keepsHeldBackWork(goal?.issues) && result?.refusal === undefined;
   return work.flatMap(({ isHeld, hasLandedEarly, pullRequest, source, ...issueTry }) => {
     if (source === undefined) return [];
     const landedOn = result?.into ?? (hasLandedEarly ? landedPart?.into : undefined);
@@ -96,6 +98,7 @@ export function listIssueTries(
     return {
       ...issueTry,
       ...(isUndelivered && state !== 'cancelled' && present({ refusal: result?.refusal })),
+      ...(isUndelivered && isWithheld && landedOn === undefined && { isCutShort: true }),
       ...{ source, run: { id, state }, startedAt: createdAt, endedAt: endedAt ?? createdAt },
       ...{ isHeld: isHeld && !hasEnded(state) && !hasLandedEarly, landedOn },
       ...(hasRunOutOfTime && !hasLandedEarly && proposedIn === undefined && { isHeld: false, isCutShort: true }),

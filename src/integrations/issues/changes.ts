@@ -71,7 +71,7 @@ export async function readIssueChanges(
   const gh = toolNamed('gh', place.cwd, retry);
   let compared: readonly ComparedIssue[] = [];
   try {
-    compared = (await compareBacklog(backlog, place, retry)).map((one) => (place.prPerItem ? one : withHold(one)));
+    compared = (await compareBacklog(backlog, place, retry)).map((one) => withHold(one, place));
     const defaultBranch = shortened(await defaultBranchOf(gh, first.path), MAX_LINE_CHARS);
     const rejected = (pullRequest && (await readRejectedIssues(gh, pullRequest))) || [];
     const judged = compared.map((issue) => withRejection(issue, { earlier, rejected }));
@@ -175,10 +175,10 @@ function isRequested(item: ItemJson, tasks: readonly TaskJson[]): boolean {
   return isAnswered || isRemovalRefused(item.id, tasks);
 }
 
-/** Dismisses an issue whose work is held back, so that the rest of the result can be delivered without it. */
-function withHold(issue: ComparedIssue): ComparedIssue {
+/** Marks an issue whose work is held back. Unless it has its own pull request, it is dismissed, so that the rest can be delivered. */
+function withHold(issue: ComparedIssue, { prPerItem }: DeliveryPlace): ComparedIssue {
   if (issue.holds.length === 0 || issue.dismissal !== undefined) return issue;
-  return { ...issue, dismissal: { as: 'not-planned' }, causes: ['held-back'] };
+  return { ...issue, dismissal: prPerItem ? undefined : { as: 'not-planned' }, causes: ['held-back'] };
 }
 
 /** Dismisses an issue whose number is `rejected`. Once its work is taken out, only the clause stays, so that it can get another try. */
@@ -233,7 +233,9 @@ function listChanges(compared: readonly ComparedIssue[], backlog: QuotedBacklog)
   };
   // An item that was held back and taken out keeps the reason for that, whatever has become of its issue since.
   const findKept = (item: ItemJson): IssueChange | undefined =>
-    isUnmet(item) && isHeldBack(earlier, item.id) ? earlier?.changes.find((one) => one.item === item.id) : undefined;
+    isUnmet(item) && isHeldBack(earlier, item.id)
+      ? earlier?.changes.find((one) => one.item === item.id && one.isNotPlanned)
+      : undefined;
   return compared.flatMap((issue) => findKept(issue.item) ?? describe(issue));
 }
 

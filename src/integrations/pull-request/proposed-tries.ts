@@ -27,8 +27,8 @@ export function listProposedTries(work: TriedWork): readonly IssueTry[] {
   const { goal, pull, tasks, tries = [] } = work;
   const wasMerged = tasks.some(({ mergedIn }) => mergedIn);
   return tries.flatMap((logged) => {
-    // The log has the refusal of an earlier delivery until this one has succeeded.
-    const issueTry = logged.outcome === 'fixed' ? { ...logged, refusal: undefined } : logged;
+    // The log says why the work has no pull request until this delivery has succeeded.
+    const issueTry = logged.outcome === 'fixed' ? { ...logged, isCutShort: false, refusal: undefined } : logged;
     const item = goal?.items?.find(({ source }) => source === issueTry.source);
     if (pull !== undefined && !pull.items.includes(item?.id ?? '')) return [];
     if (goal === undefined || item === undefined) return issueTry;
