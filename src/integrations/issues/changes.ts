@@ -25,7 +25,7 @@ import { type Tool, toolNamed } from '../import/tool.ts';
 import { visibleText } from '../import/visible-text.ts';
 import type { PullRequestPlan } from '../pull-request/port.ts';
 import { type DividedProposals, listHoldReasons } from './held-back.ts';
-import { readOpenProposals, readRejectedIssues } from './open-proposals.ts';
+import { type OpenProposal, readOpenProposals, readRejectedIssues } from './open-proposals.ts';
 import { type BacklogWork, type Dismissal, findNeededDuplicates } from './unwanted-work.ts';
 
 const MAX_NAMED_AUTHORS = 3;
@@ -90,6 +90,28 @@ export async function readHeldBack(backlog: QuotedBacklog, place: DeliveryPlace)
   return new Map(held.map(({ holds, item }) => [item.id, holds.join('; it ')]));
 }
 
+/**
+ * Why work that has yet to be proposed would give its issue a second pull request of ours, by the ids of the work.
+ *
+ * @throws SwarmError if GitHub fails.
+ */
+export async function readProposedElsewhere(
+  work: readonly { readonly id: string; readonly source?: string | null | undefined }[],
+  place: DeliveryPlace,
+): Promise<ReadonlyMap<string, string>> {
+  const named = work.filter(({ source }) => parseIssueSource(source));
+  if (named.length === 0) return new Map();
+  const { others, own } = await divideProposals(place, briefRetry(place));
+  const reasons = new Map<string, string>();
+  for (const { id, source } of named) {
+    const { number, path } = parseIssueSource(source) ?? {};
+    const fixes = ({ issues, url }: OpenProposal) => issues.includes(Number(number)) && repositoryAt(url).path === path;
+    const earlier = own.some(fixes) ? undefined : others.find(fixes);
+    if (earlier !== undefined) reasons.set(id, `is done in the open pull request ${earlier.url}`);
+  }
+  return reasons;
+}
+
 function briefRetry({ signal }: DeliveryPlace): RetryOptions {
   const deadline = new ShutdownDeadline();
   deadline.setIn(PATIENCE_MS);
@@ -105,20 +127,27 @@ function listNamedIssues(items: readonly ItemJson[]): readonly NamedIssue[] {
 
 async function compareBacklog(
   { goal = '', items, tasks = [] }: QuotedBacklog,
-  { cwd, pullRequest, runs = [] }: DeliveryPlace,
+  place: DeliveryPlace,
   retry: RetryOptions,
 ): Promise<readonly ComparedIssue[]> {
   const named = listNamedIssues(items);
   if (named.length === 0) return [];
+  const known = { ...(await divideProposals(place, retry)), sections: splitGoal(goal).filter(isSection), tasks };
+  const compared: ComparedIssue[] = [];
+  for (const group of Map.groupBy(named, ({ path }) => path).values())
+    compared.push(...(await compareIssues(toolNamed('gh', place.cwd, retry), group, known)));
+  return compared;
+}
+
+async function divideProposals(
+  { cwd, pullRequest, runs = [] }: DeliveryPlace,
+  retry: RetryOptions,
+): Promise<DividedProposals> {
   const open = await readOpenProposals({ pullRequest, repository: cwd }, retry);
   const { others = [], own = [] } = Object.groupBy(open, ({ branch }) =>
     branch === pullRequest?.branch || runs.some((id) => branch.includes(`${refName(id)}/`)) ? 'own' : 'others',
   );
-  const known = { others, own, sections: splitGoal(goal).filter(isSection), tasks };
-  const compared: ComparedIssue[] = [];
-  for (const group of Map.groupBy(named, ({ path }) => path).values())
-    compared.push(...(await compareIssues(toolNamed('gh', cwd, retry), group, known)));
-  return compared;
+  return { others, own };
 }
 
 type NamedIssue = IssueName & { readonly item: ItemJson };
