@@ -3,10 +3,11 @@
  * backlog as pull requests on GitHub, or the `plan` that is about to start one.
  */
 
-import { SwarmError } from '#base/errors/errors.ts';
+import { ifSwarmError, SwarmError } from '#base/errors/errors.ts';
 import { budgetedUsage } from '#domain/run/run.ts';
 import { isNothing, limitsLeft, NO_USAGE, type Usage, type UsageLimits } from '#domain/task/usage.ts';
 import { storedUsage } from '#swarm/data-dir/run-costs.ts';
+import { listPlannedItems, nameItem } from '#views/item-names.ts';
 import { hasExtras, nightCostOf, priced, type WholeCost } from '#views/whole-cost.ts';
 import type { RunReport } from '../host/report.ts';
 import { limitsAtStart } from '../host/start.ts';
@@ -39,6 +40,21 @@ async function careForPulls(night: Night, context: RunContext): Promise<NightSta
   return careForEarlierPulls({ ...night, signal }, context);
 }
 
+/**
+ * Refuses a saved plan with work that would be held back. A failure of GitHub is left to the check before the delivery.
+ *
+ * @throws SwarmError BAD_INPUT if an issue that is to be worked on has got a pull request of ours since it was planned.
+ */
+async function checkNotProposed({ goal, settings: { worktrees } }: PlannedRun, signal: AbortSignal): Promise<void> {
+  if (worktrees === undefined) return;
+  const { readProposedElsewhere } = await import('#integrations/issues/changes.ts');
+  const items = listPlannedItems(goal?.criteria).filter(({ tasks = [] }) => tasks.length > 0);
+  const place = { cwd: worktrees.repository, pullRequest: worktrees.pullRequest, signal };
+  const reasons = (await readProposedElsewhere(items, place).catch(ifSwarmError)) ?? [];
+  const found = Array.from(reasons, ([id, reason]) => `${nameItem(id, items)} ${reason}`).join('; ');
+  if (found !== '') throw new SwarmError('BAD_INPUT', `${found}; no new work was started, so plan again`);
+}
+
 interface NightRun extends Omit<Night, 'planRun'> {
   /** Set if a caller waits for the start of the run. The earlier pull requests then come last, with what the run leaves of the budget. */
   readonly isDetached?: boolean;
@@ -55,15 +71,18 @@ export async function hostNight(run: PlannedRun, options: NightRun, context: Run
     await trial?.stop();
     throw error;
   };
-  if (run.night === undefined && isDetached) {
+  if (run.night === undefined) {
     await deliverEarlierWork(night, context).catch(stopTrial);
+    await checkNotProposed(run, signal).catch(stopTrial);
+  }
+  if (run.night === undefined && isDetached) {
     const report = await execute(run, budget);
     if (signal.aborted || report.run.state === 'interrupted' || report.run.state === 'cancelled') return report;
     const { pulls, usage } = await careForPulls({ ...night, used: budgetedUsage(report.run) }, context);
     return withNightCost({ ...report, earlierPulls: pulls }, usage);
   }
   const begin = async (): Promise<NightStart> => {
-    const begun = await beginNight(night, context);
+    const begun = await careForPulls(night, context);
     if (signal.aborted) throw new SwarmError('STOPPED', 'interrupted; no new work was started');
     return begun;
   };

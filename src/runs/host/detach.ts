@@ -7,7 +7,7 @@ import type { PlannedRun } from '../prepare/plan.ts';
 import { Catalog } from '../read/catalog.ts';
 import type { RunContext } from '../record/context.ts';
 import type { RunEvent } from '../record/events.ts';
-import { detach, type HostProcess, reportFailure, reportStart, reportWarning } from './detached-process.ts';
+import { detach, type HostProcess, reportStart, reportWarning } from './detached-process.ts';
 import { executeRun } from './lifecycle.ts';
 import type { RunReport } from './report.ts';
 import type { RunHost, RunOptions } from './run-options.ts';
@@ -61,5 +61,5 @@ export function hostDetached({ options, review, run }: RunJob, host: RunHost, co
   };
   const reviewed = review && { by: review.by, decisions: new Map(review.decisions) };
   const detached = { ...options, isAttended: false, ...present({ review: reviewed }) };
-  return executeRun(run, detached, { ...host, onEvent }, context).catch(reportFailure);
+  return executeRun(run, detached, { ...host, onEvent }, context);
 }

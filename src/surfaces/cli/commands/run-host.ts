@@ -46,7 +46,7 @@ export function defineRunHost(command: Command): void {
           context,
         );
       const night = { ...host, budget: job.options.budget, execute, isDetached: true, trial: job.trial };
-      return hostNight(job.run, night, context);
+      return hostNight(job.run, night, context).catch(reportFailure);
     });
     // In a new process, because the directory of the run is removed, and with it the file of this one's output.
     if (toFollow !== undefined) await detachFollower(await new Project(context).run(run.key), toFollow);
