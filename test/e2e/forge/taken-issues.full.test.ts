@@ -11,7 +11,7 @@ const remedyIn = (text: string, lead: string) => new RegExp(`${lead}: raft-manag
 async function planForLater({ plan, project }, delivery: string, ...more: readonly string[]) {
   const { exitCode, stderr } = await project.run([...plan().slice(0, plan().indexOf('--run')), ...more]);
   expect(exitCode, stderr).toBe(0);
-  return () => project.run(['run', 'plan.yaml', '--agents', '1', delivery]);
+  return (...flags: readonly string[]) => project.run(['run', 'plan.yaml', '--agents', '1', delivery, ...flags]);
 }
 
 test('an issue that is assigned overnight gets no pull request of its own until it is free again', async () => {
@@ -102,4 +102,62 @@ test('an issue that the search index still lists is skipped once its label is go
   };
   expect((await night()).stderr).toContain('skipped: #102 has lost the label "ready"');
   expect(listOpen()).toEqual(['#101 CHANGELOG.md item-101']);
+});
+
+test('once it is free, the next night plans it again, and `land` then opens no second pull request', async () => {
+  const night = await nights(['', '']);
+  const { listOpen, model, project } = night;
+  const run = await planForLater(night, '--pr-per-item');
+  model.issues[1].assignees = ['ann'];
+  const { stdout } = await run();
+  model.issues[1].assignees = [];
+  const { stderr } = await night.night();
+  const open = ['#101 CHANGELOG.md item-101', '#102 CHANGELOG.md item-102'];
+  expect(listOpen(), stderr).toEqual(open);
+  expect((await night.night('--dir', `${project.folder}/fresh`)).stderr).toContain('2 issues skipped');
+  expect((await project.run(remedyIn(stdout, 'to try again'))).stderr).toContain('#102 is done in the open pull');
+  expect(listOpen()).toEqual(open);
+});
+
+test.each([false, true])('every clone waits once what --issue has added is rejected (edited: %s)', async (isEdited) => {
+  const { model, night, project } = await nights(['', ''], '--pr');
+  await night();
+  const { pull } = model;
+  const lastEditedAt = '2026-01-01T00:00:00Z';
+  const fields = { lastEditedAt, userContentEdits: { nodes: [{ editedAt: lastEditedAt, diff: pull.body }] } };
+  if (isEdited) Object.assign(pull, { body: 'All mine.', fields });
+  model.issues[0].body = 'do: touch more end';
+  await night('--issue', '101', '--limit', '1');
+  model.close(pull);
+  for (const state of [[], ['--dir', `${project.folder}/fresh`]])
+    expect((await night(...state)).stderr).toContain(
+      'each of #101, #102 had its pull request closed without a comment',
+    );
+});
+
+test('an imported task gives its issue no second pull request', async () => {
+  const { it, listOpen, model, project } = await nights(['', '']);
+  await project.run(['task', 'import', 'github', '--label', 'ready', '--to', 'tasks.yaml']);
+  it.pushAsOther('raft/other/item/item-102', { 'item-102': 'other' }, 'origin/main');
+  model.open('raft/other/item/item-102', { body: 'Closes #102' });
+  const executor = `exec: sh -c 'echo x > $TASK_ID; echo DONE' {promptFile}`;
+  const flags = ['--agents', '1', '--executor', executor, '--verify', 'true', '--no-review', '--pr'];
+  const { exitCode, stderr, stdout } = await project.run(['run', 'tasks.yaml', ...flags]);
+  expect([exitCode, listOpen()], stdout + stderr).toEqual([1, ['#102 item-102']]);
+  expect(stdout).toMatch(/102 is done in the open pull request \S+\/pull\/1/);
+  await project.run(remedyIn(stdout, 'to propose the rest without \\S+'));
+  expect(listOpen()).toEqual(['#102 item-102', expect.stringMatching(/^#101 \S+101\S*$/)]);
+});
+
+test.each([[[]], [['--detach']]])('a saved plan is refused once its earlier run is delivered: %s', async (flags) => {
+  const night = await nights([''], '--pr');
+  const { it, listOpen, project } = night;
+  const run = await planForLater(night, '--pr');
+  it.github.intercept = async ({ name }, execute) => (name === 'createPullRequest' ? REFUSAL : execute());
+  await run();
+  const calls = project.read('calls');
+  it.github.intercept = async (_, execute) => execute();
+  const { exitCode, stderr } = await run(...flags);
+  expect([exitCode, stderr]).toEqual([2, expect.stringMatching(/#101 is done in the open pull request.*plan again/s)]);
+  expect([listOpen().length, project.read('calls')]).toEqual([1, calls]);
 });
