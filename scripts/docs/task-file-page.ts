@@ -1,10 +1,11 @@
 /** Renders docs/reference/task-file.md from the descriptions of the keys. */
 import { basename } from 'node:path';
 import { MAX_TASK_FILE_BYTES } from '#base/limits/task-files.ts';
+import { FILE_ONLY } from '#definitions/task-file/file-keys.ts';
 import { GOAL } from '#definitions/task-file/goal-keys.ts';
 import { SCHEMA_NAME } from '#definitions/task-file/json-schema.ts';
 import type { Keys } from '#definitions/task-file/key.ts';
-import { FILE_ONLY, SHARED, TASK_ONLY } from '#definitions/task-file/keys.ts';
+import { SHARED, TASK_ONLY } from '#definitions/task-file/keys.ts';
 import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import { code, page, table } from './markdown.ts';
 

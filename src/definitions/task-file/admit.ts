@@ -10,9 +10,9 @@ import type { YamlEntries, YamlEntry, YamlValue } from '../agents/yaml.ts';
 import { overlay } from './checks.ts';
 import type { Cut } from './cut-text.ts';
 import { FILE_KEYS, type Fields, type FileKey, namesOf, pickFields, SHARED_KEYS, type TaskDefaults } from './fields.ts';
+import { FILE_ONLY } from './file-keys.ts';
 import { unknownCoverage } from './goal-keys.ts';
 import { checkGraph } from './graph.ts';
-import { FILE_ONLY } from './keys.ts';
 import { describe, MAX_TOLD, type Positions, type Problem, quoted, refuse, whileFew } from './problems.ts';
 import {
   keysForExecutor,

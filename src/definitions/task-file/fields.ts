@@ -3,9 +3,10 @@ import { SwarmError } from '#base/errors/errors.ts';
 import { toWrittenHistory } from '#domain/task/history-key.ts';
 import type { WorktreeSpec } from '#domain/task/worktree.ts';
 import { EXECUTION } from './execution-keys.ts';
+import { FILE_ONLY } from './file-keys.ts';
 import { GOAL } from './goal-keys.ts';
 import type { Key, Surface } from './key.ts';
-import { FILE_ONLY, SHARED, TASK_ONLY } from './keys.ts';
+import { SHARED, TASK_ONLY } from './keys.ts';
 import type { ValueType } from './value-types.ts';
 
 type Rows = typeof FILE_ONLY & typeof SHARED & typeof TASK_ONLY & Omit<typeof GOAL, 'title'>;

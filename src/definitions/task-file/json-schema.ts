@@ -1,7 +1,9 @@
 /** The JSON Schema of the task file and of `raft-manager.yaml`, for editors. */
+
+import { FILE_ONLY } from './file-keys.ts';
 import { GOAL, roleKeys } from './goal-keys.ts';
 import type { Keys } from './key.ts';
-import { FILE_ONLY, SHARED, TASK_ONLY } from './keys.ts';
+import { SHARED, TASK_ONLY } from './keys.ts';
 import { PLAN_KEYS } from './project-keys.ts';
 import { REVIEWER } from './reviewer-keys.ts';
 import type { JsonSchema } from './value-types.ts';

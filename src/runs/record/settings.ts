@@ -18,8 +18,9 @@ import {
   type StartFields,
   type TaskDefaults,
 } from '#definitions/task-file/fields.ts';
+import { FILE_ONLY, FORGES } from '#definitions/task-file/file-keys.ts';
 import type { Keys } from '#definitions/task-file/key.ts';
-import { FILE_ONLY, FORGES, SHARED } from '#definitions/task-file/keys.ts';
+import { SHARED } from '#definitions/task-file/keys.ts';
 import { PROJECT_KEYS, type ProjectKeys } from '#definitions/task-file/project-keys.ts';
 import { REVIEWER } from '#definitions/task-file/reviewer-keys.ts';
 import type { Form } from '#definitions/task-file/value-types.ts';

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { MAX_VERIFY_JOBS } from '#base/limits/tasks.ts';
 import { EXECUTION } from '#definitions/task-file/execution-keys.ts';
 import { MERGE_KEYS, namesOf, SHARED_KEYS } from '#definitions/task-file/fields.ts';
-import { FILE_ONLY } from '#definitions/task-file/keys.ts';
+import { FILE_ONLY } from '#definitions/task-file/file-keys.ts';
 import { withKeyFlags } from './key-flags.ts';
 import { parseInteger } from './options.ts';
 
