@@ -245,6 +245,23 @@ test("repairs come off tonight's budget, and one that needs more than all of it 
   expect([it.file('more'), api.requests.length]).toEqual(['x', 2]);
 
   const comment = model.comment('ann', 'Rewrite it all');
-  await inFreshClone(...flags);
+  const { nightCost } = JSON.parse((await inFreshClone(...flags, '--json')).stdout);
+  expect(nightCost.repairs.usage.outputTokens).toBeGreaterThan(0);
   expect(model.repliesTo(comment)).toEqual([expect.stringContaining('The budget of a night did not suffice')]);
+});
+
+test('the JSON of a run has the cost of its night', async () => {
+  const { model, project } = await withOpenPull();
+  const write = (path: string) => wants(use('Write', { file_path: path, content: 'x' }));
+  const api = await startClaudeApi([write('more'), says('[1] changed: Added.\n\nDONE'), write('c'), says('DONE')]);
+  Object.assign(project.env, { ANTHROPIC_API_KEY: 'made-up', ANTHROPIC_BASE_URL: api.url });
+  model.comment('ann', 'Add a file');
+  const file = project.write('c.json', JSON.stringify(backlog('c')));
+  const flags = ['--executor', 'claude', '--sandbox', 'off', '--dir', join(project.folder, 'fresh'), '--json'];
+  const { stderr, stdout } = await project.run(['run', file, ...flags]);
+  const { nightCost, usage } = JSON.parse(stdout);
+  const counts = [nightCost?.repairs.usage, nightCost?.total.usage].map(
+    (one) => one?.outputTokens / usage.outputTokens,
+  );
+  expect(counts, stdout + stderr).toEqual([1, 2]);
 });
