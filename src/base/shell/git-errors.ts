@@ -64,6 +64,16 @@ export function areCommitsRefused(output: string): boolean {
   return isWorkflowRefused(output) || causes.test(output);
 }
 
+/**
+ * What GitHub names when it refuses content. `commits` are those with a secret. `paths` may also have whole lines of prose,
+ * because a push rule prints each path on a line of its own.
+ */
+export function findRefusedContent(output: string): Record<'commits' | 'paths', readonly string[]> {
+  const find = (pattern: RegExp): string[] => [...output.matchAll(pattern)].map(([, found = '']) => found);
+  const paths = [/\bpath: (.+):\d+\s*$/gm, /\bFile (.+) is [\d.]+ [MG]B; /g, /^remote: +(?:- )?(\S.*?)\s*$/gm];
+  return { commits: find(/\bcommit: ([\da-f]{40,})/g), paths: paths.flatMap(find) };
+}
+
 /** True if a rule or a hook has refused a push for the message of a commit. */
 export function isMessageRefused(output: string): boolean {
   return /commit message/i.test(output);

@@ -4,7 +4,7 @@ import type { ItemJson } from './item.ts';
 
 /**
  * `duplicate`: the issue was closed as one. `rejected`: its pull request was closed unmerged. `held-back`: it has another reason
- * to be skipped by now, such as an assignee. `unpushable`: its item changes a workflow, which the token may not push.
+ * to be skipped by now, such as an assignee. `unpushable`: the remote refuses a file of its item, and `text` says which.
  */
 export const ISSUE_CAUSES = ['duplicate', 'rejected', 'held-back', 'unpushable'] as const;
 export type IssueCause = (typeof ISSUE_CAUSES)[number];
@@ -36,11 +36,9 @@ export const NOT_PLANNED_SOURCE = 'raft-manager:not-planned';
 /** The `reason` of such an item. */
 export const NOT_PLANNED_REASON = 'Its issue was closed as not planned. Reopen it before another try.';
 
-const OTHER_REASONS: Readonly<Record<IssueCause, string>> = {
+const OTHER_REASONS: Readonly<Record<Exclude<IssueCause, 'unpushable'>, string>> = {
   duplicate: 'Its issue was closed as a duplicate. Reopen it before another try.',
   rejected: 'Its pull request was closed unmerged.',
-  unpushable:
-    'It changes a file in .github/workflows, which the token may not push. That takes a token with access to workflows, which the GITHUB_TOKEN of Actions never has.',
   'held-back':
     'Its issue was closed, or left to someone else, while the run worked. To have it done all the same, name it with --issue.',
 };
@@ -60,7 +58,8 @@ export function withDismissalReasons(items: readonly ItemJson[], { changes }: Is
   return items.map((item) => {
     const change = item.cause?.kind === 'dismissed' ? changes.find((one) => one.item === item.id) : undefined;
     const cause = change?.causes?.[0];
-    if (cause === undefined) return item;
-    return { ...item, reason: OTHER_REASONS[cause], ...(cause === 'unpushable' && { cause: { kind: cause } }) };
+    if (change === undefined || cause === undefined) return item;
+    if (cause === 'unpushable') return { ...item, reason: `${change.text}.`, cause: { kind: cause } };
+    return { ...item, reason: OTHER_REASONS[cause] };
   });
 }

@@ -45,6 +45,8 @@ export interface Workplace {
   readTarget(signal: AbortSignal): Promise<void>;
   /** Reads the issues of a backlog again; see `readIssueChanges`. */
   readIssues(backlog: QuotedBacklog): Promise<IssueReading | undefined>;
+  /** Pushes a backlog that is about to get its pull request. Returns whether items were refused; `readIssues` then has them. */
+  pushEarly(signal: AbortSignal): Promise<boolean>;
   /** Builds the task that checks the goal. */
   planCheck(id: string, run: CheckedRun): Promise<TaskSpec>;
   /** Asks a model for the rows of the closing message. */

@@ -314,6 +314,10 @@ export class Tenure implements TenureSteps {
     const task = (await planDueRemoval(this.#checkAccess, this.#run)) ?? (await this.#workplace.updateResult(signal));
     if (task !== undefined) return this.#addLandingTask(task);
     await startDueCheck(this.#checkAccess, this.#run);
+    if (await this.#workplace.pushEarly(signal)) {
+      await recordIssueChanges(this.#checkAccess, this.#run, this.#log.held);
+      return this.#addLandingTask(await planDueRemoval(this.#checkAccess, this.#run));
+    }
     if (this.#run.goal?.tester === undefined) return;
     const askWriter: Workplace['askWriter'] = (request) => this.#workplace.askWriter(request);
     await writeDueDigest({ ...this.#log, askWriter, signal, warn: this.#options.warn });

@@ -43,7 +43,11 @@ export interface LanderOptions {
   readonly port?: LandingPort;
 }
 
-export type StepOptions = LanderOptions & Pick<ResultOptions, 'checkedCommits' | 'hasEnded' | 'port'>;
+export type StepOptions = LanderOptions &
+  Pick<ResultOptions, 'checkedCommits' | 'hasEnded' | 'port'> & {
+    /** The commit that this host has pushed before it closed the run. */
+    readonly pushedHead?: string | undefined;
+  };
 
 /** The value of a step, and the notices that it has for the user. */
 export interface Noted<T> {

@@ -4,7 +4,7 @@ import { ifSwarmError } from '#base/errors/errors.ts';
 import { waitOutOutage } from '#base/time/outage-wait.ts';
 import type { TaskSpec } from '#domain/commands/command.ts';
 import { hasWorkToLand, isAtRest } from '#domain/goal/scope.ts';
-import type { IssueReading } from '#domain/item/issue-reading.ts';
+import type { IssueChange, IssueReading } from '#domain/item/issue-reading.ts';
 import { isFinal } from '#domain/run/completion.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { isMismatch, type LandingOutcome } from '#views/landing-outcome.ts';
@@ -13,17 +13,21 @@ import { settingsOf } from '../record/settings.ts';
 import { adoptBaseFix, findBaseFix } from './base-fix.ts';
 import { mayBeProposed, readProposal, recordTarget } from './delivered-work.ts';
 import { commitsOf, landResult, type Preparation, recordEarlyLanding } from './delivery.ts';
+import { pushEarly } from './early-push.ts';
 import { cleanUpAfter } from './landing-clean-up.ts';
 import type { RunEnding } from './landing-outcome.ts';
 import { type LanderOptions, type StepOptions, stepOptionsOf, tryHolding } from './landing-steps.ts';
 import { planLandingTask, whyNoMoreTasks } from './landing-task.ts';
 import { bringUpToDate, catchUpWithPullBranch, prepareProposal } from './result-update.ts';
-import { isWorkflowForbidden, withUnpushableItems } from './unpushable-items.ts';
+import { blameRefusal, isWorkflowForbidden, withUnpushableItems } from './unpushable-items.ts';
 
 export class Lander {
   readonly #options: StepOptions;
   #preparation: Preparation = { notices: [] };
   #isWorkflowForbidden: boolean | undefined;
+  #pushedHead: string | undefined;
+  /** The items that the latest push was refused for, until the next reading of the issues has them. */
+  #refused: readonly IssueChange[] = [];
 
   constructor(options: LanderOptions) {
     this.#options = stepOptionsOf(options);
@@ -59,7 +63,19 @@ export class Lander {
       this.#isWorkflowForbidden ??= await isWorkflowForbidden(this.#options).catch(ifSwarmError);
       return this.#isWorkflowForbidden === true;
     };
-    return (await withUnpushableItems(this.#options, reading, isForbidden).catch(ifSwarmError)) ?? reading;
+    const refused = this.#refused;
+    this.#refused = [];
+    return (await withUnpushableItems(this.#options, reading, { isForbidden, refused }).catch(ifSwarmError)) ?? reading;
+  }
+
+  /** Calls `pushEarly`. Returns whether the remote has refused items, which `addUnpushable` then adds. */
+  async pushEarly(signal: AbortSignal): Promise<boolean> {
+    const { notices, value } = await pushEarly({ ...this.#options, signal });
+    this.#remember({ notices });
+    this.#pushedHead = value.pushed;
+    if (value.refusal === undefined) return false;
+    this.#refused = (await blameRefusal(this.#options, value.refusal).catch(ifSwarmError)) ?? [];
+    return this.#refused.length > 0;
   }
 
   /** Lets tasks that are parked on a failing base continue, if the user has committed a fix. */
@@ -89,7 +105,7 @@ export class Lander {
 
   /** Delivers the result of the closed run, and records the outcome. */
   land(ending: RunEnding): Promise<LandingOutcome> {
-    return landResult(this.#options, ending, this.#preparation);
+    return landResult({ ...this.#options, pushedHead: this.#pushedHead }, ending, this.#preparation);
   }
 
   /** Removes merged worktrees, and the branches unless they are still needed. Adds notices about what remains. */

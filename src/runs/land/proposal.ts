@@ -110,7 +110,8 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
     replaces: merged?.name === ownBranch ? merged.commit : undefined,
     place,
     plan,
-    prePush,
+    // The user's hook has passed this very commit.
+    prePush: place.head !== undefined && place.head === options.pushedHead ? false : prePush,
     signal,
   };
   return {
@@ -120,7 +121,7 @@ async function open(options: StepOptions, plan: PullRequestPlan, ending: RunEndi
 }
 
 /** Why the prepared head must not be proposed: it has work that a later run reverts, or that is held back. */
-async function whyNotOpened(
+export async function whyNotOpened(
   options: StepOptions,
   held: HeldResult,
   { beyond, work }: { readonly beyond: readonly (NamedCommit | undefined)[]; readonly work: Work },

@@ -81,3 +81,58 @@ test('the time limit ends the wait for a usage limit', async () => {
   expect(stdout, stderr).toContain('is paused until');
   expect(stdout).toContain('is interrupted: reached the time limit of 30 s');
 });
+
+/** A hook with two of GitHub's refusals of content. It names only the first, and looks at every commit. */
+const CONTENT_RULES = String.raw`for commit in $(git rev-list main..$3); do
+  if git show $commit | grep -q '^+TOKEN'; then
+    printf -- '- Push cannot contain secrets\n    locations:\n      - commit: %s\n        path: CHANGELOG.md:5\n' $commit; exit 1
+  fi
+  if git show --name-only $commit | grep -q tool.exe; then
+    printf -- '- File extension is restricted\n  Found 1 violation:\n\n  bin/tool.exe\n'; exit 1
+  fi
+done`;
+
+test('content that the remote refuses costs only its item, and no commit with it is pushed', async () => {
+  const bodies = ['', 'do: mkdir bin; touch bin/tool.exe end', 'do: echo TOKEN >> CHANGELOG.md end'];
+  const { it, listOpen, model, night, project } = await nights(bodies, '--pr');
+  it.hook(it.bare, 'update', CONTENT_RULES);
+  it.hook(`${it.repository.top}/.git`, 'pre-push', `echo pre-push >> ${project.folder}/calls`);
+  const { stderr, stdout } = await night();
+  expect(listOpen(), stdout + stderr).toEqual(['#101 CHANGELOG.md item-101']);
+  expect(stdout + stderr).toContain('File extension is restricted');
+  expect(project.read('calls').match(/^check|pre-push/gm)).toEqual(Array(3).fill(['check', 'pre-push']).flat());
+  expect(model.issues.map(({ comments }) => JSON.stringify(comments ?? []))).toEqual([
+    '[]',
+    expect.stringMatching(/did not accept the change.*bin\/tool.exe/),
+    expect.stringMatching(/did not accept the change.*CHANGELOG.md/),
+  ]);
+  project.write('calls', '');
+  for (const more of [[], ['--dir', `${project.folder}/fresh`]])
+    expect([(await night('--allow-empty', ...more)).exitCode, project.read('calls')]).toEqual([0, '']);
+});
+
+test('a refusal of content that names no item takes nothing out', async () => {
+  const { it, listOpen, night, project } = await nights(['', ''], '--pr');
+  it.hook(it.bare, 'update', 'echo "error: GH001: Large files detected in item-101 and others."; exit 1');
+  expect([(await night()).exitCode, listOpen()]).toEqual([1, []]);
+  it.hook(it.bare, 'update', '');
+  const { stderr } = await project.run(['land']);
+  expect(listOpen(), stderr).toEqual(['#101 #102 CHANGELOG.md item-101 item-102']);
+});
+
+test('a night delivers a refused run through the one that continues it, and pays no agent for a conflict', async () => {
+  const { followUp, it, listOpen, model, night, project } = await nights(['', 'Ask'], '--pr');
+  it.hook(it.bare, 'update', 'exit 1');
+  await night();
+  await followUp('item-102', 'Three days.');
+  const [later] = await it.runs();
+  it.hook(it.bare, 'update', '');
+  it.repository.commit({ 'CHANGELOG.md': '# Changes\n\n- other\n' });
+  it.repository.git('push', '--quiet', 'origin', 'main');
+  project.write('calls', '');
+  const { stderr, stdout } = await night('--allow-empty');
+  expect(stderr.match(/(?<=the delivery of run )\S+/g), stdout + stderr).toEqual([later.id]);
+  expect([listOpen(), model.pulls.length], stderr).toEqual([['#101 #102 CHANGELOG.md item-101 item-102'], 1]);
+  // The conflict is left to the round of the pull request, which has tonight's budget.
+  expect(project.read('calls'), stdout + stderr).toMatch(/^(repair\S*\n)*$/);
+});

@@ -169,6 +169,10 @@ export class RealWorkplace implements Workplace {
     return this.#landing === undefined ? reading : this.#landing.lander.addUnpushable(reading);
   }
 
+  async pushEarly(signal: AbortSignal): Promise<boolean> {
+    return (await this.#landing?.lander.pushEarly(signal)) === true;
+  }
+
   async askWriter(request: WriterRequest): Promise<WriterAnswer> {
     const { callWriter } = await import('../../prepare/writer-call.ts');
     return callWriter(request, { context: this.#options.context, settings: this.#run.settings });

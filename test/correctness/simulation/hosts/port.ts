@@ -190,6 +190,10 @@ class SimulatedWorkplace implements Workplace {
     return merged.map(({ commit }) => commit).reverse();
   }
 
+  async pushEarly(signal: AbortSignal): Promise<boolean> {
+    return (await this.#lander?.pushEarly(signal)) === true;
+  }
+
   async readTarget(signal: AbortSignal): Promise<void> {
     await this.#lander?.readTarget(signal);
   }

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { git, runGit } from '#base/shell/git.ts';
-import { gitFailureKind } from '#base/shell/git-errors.ts';
+import { findRefusedContent, gitFailureKind } from '#base/shell/git-errors.ts';
 import { listRemote, pushRefs } from '#work/git/remote-refs.ts';
 import { ownFolder } from '../../../support/shell/playground.ts';
 import { TestRepository } from '../../../support/worktree/repository.ts';
@@ -122,4 +122,15 @@ test("git answers in English, and the programs that it starts keep the user's lo
   const message = expect.stringContaining('C.UTF-8 de []\nfatal: Not a valid object name');
   await expect(runGit(args, { cwd, hooks: 'configured' })).rejects.toMatchObject({ message });
   expect(() => git(args, { cwd })).toThrow(expect.objectContaining({ message }));
+});
+
+test.each([
+  { said: "error: File data/a b.db is 667.12 MB; this exceeds GitHub's file size limit of 100.00 MB", commits: [] },
+  { said: '- File path is restricted\n  Found 1 violation:\n\n  data/a b.db', commits: [] },
+  { said: `  - commit: ${'a'.repeat(40)}\n    path: data/a b.db:12`, commits: ['a'.repeat(40)] },
+])('a refusal of content names its path: $said', ({ commits, said }) => {
+  // Git pads the lines of a remote.
+  const found = findRefusedContent(said.replace(/^.*$/gm, 'remote: $&        '));
+  expect(found).toEqual({ commits, paths: expect.arrayContaining(['data/a b.db']) });
+  expect(found.paths).not.toContain('b.db');
 });
