@@ -16,7 +16,7 @@ import { readRemoteBranch } from '#work/git/remote-refs.ts';
 import { isGhRefusal, runGh } from '../import/gh.ts';
 import { defaultBranchOf, findRepository, type Repository } from '../import/github-repository.ts';
 import type { Tool } from '../import/tool.ts';
-import { findTryRecord, renewTryRecord } from '../issues/try-record.ts';
+import { findTryRecord, renewTryRecord, type TryRecord } from '../issues/try-record.ts';
 import { itemTitleOf } from '../pull-request/backlog-description.ts';
 import { markdownIn } from '../pull-request/blocks.ts';
 import { bodyOf, bodyWithin, titleOf } from '../pull-request/description.ts';
@@ -182,7 +182,10 @@ async function addToPullRequest(gh: Tool, addition: Addition): Promise<PullReque
 }
 
 /** The latest record in the history of a description. */
-async function findRemovedRecord(url: string, access: { readonly gh: Tool; readonly repository: Repository }) {
+async function findRemovedRecord(
+  url: string,
+  access: { readonly gh: Tool; readonly repository: Repository },
+): Promise<TryRecord | undefined> {
   return (await readEarlierVersions([url], access)).get(url)?.map(findTryRecord).find(Boolean);
 }
 

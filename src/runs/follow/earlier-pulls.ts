@@ -10,10 +10,9 @@ import type { FollowStatus } from '#domain/run/follow.ts';
 import { hasEnded, listPullRequests } from '#domain/run/run.ts';
 import { NO_USAGE, type Usage, type UsageLimits } from '#domain/task/usage.ts';
 import type { Forge, PullRequestState } from '#integrations/forge.ts';
-import { findForge, forgeFor, loadPastPulls, ownPullsIn, type PastPull } from '#integrations/forges.ts';
-import { Permissions } from '#integrations/import/github-access.ts';
-import { repositoryAt } from '#integrations/import/github-repository.ts';
+import { findForge, forgeFor, ownPullsIn, type PastPull } from '#integrations/forges.ts';
 import { toolNamed } from '#integrations/import/tool.ts';
+import { readPullsAt } from '#integrations/issues/open-proposals.ts';
 import { STRICT_MARKER } from '#integrations/pull-request/description.ts';
 import { sumOf } from '#views/whole-cost.ts';
 import { findRepository } from '#work/worktree/checkout/check.ts';
@@ -97,7 +96,7 @@ async function openRounds(night: Night, ledgers: Ledger[], context: RunContext):
   const repository = await findRepository(context.cwd);
   const { forge, remote } = await findForge({ repository, forge: (await loadAllowedKeys(context))?.forge });
   const pulls = forge === 'github' ? await readOpenPulls(repository, signal) : undefined;
-  if (pulls === undefined) return turns;
+  if (pulls === undefined || pulls.size === 0) return turns;
   const host = { signal, haltSignal: new AbortController().signal, onEvent: progressOnly(onEvent) };
   const [runs, tonight] = [await new Project(context).runs(), await night.planRun()];
   let standIn: Promise<PlannedRun> | undefined;
@@ -114,16 +113,10 @@ async function openRounds(night: Night, ledgers: Ledger[], context: RunContext):
   return turns;
 }
 
-/** The open pull requests from our branches by their URLs, oldest first. Undefined if there is none. */
-async function readOpenPulls(
-  repository: string,
-  signal: AbortSignal,
-): Promise<ReadonlyMap<string, PastPull> | undefined> {
+/** The open pull requests from our branches by their URLs, oldest first. */
+async function readOpenPulls(repository: string, signal: AbortSignal): Promise<ReadonlyMap<string, PastPull>> {
   const urls = (await (await ownPullsIn({ repository }, { signal })).listOwn()).map(({ url }) => url);
-  if (urls[0] === undefined) return undefined;
-  const [gh, hosted] = [toolNamed('gh', repository, { signal }), repositoryAt(urls[0])];
-  const access = { gh, permissions: new Permissions(gh, hosted), repository: hosted };
-  return (await loadPastPulls()).readPastPulls(urls, access);
+  return readPullsAt(toolNamed('gh', repository, { signal }), urls);
 }
 
 /** Takes the turn with this number. Returns whether the pull request needs another. */
@@ -143,7 +136,7 @@ async function openRound(url: string, past: PastPull, care: Care): Promise<Turn 
     bots: tonight.settings.followBots ?? [],
     sharesBudget: tonight.settings.sharesBudget ?? false,
   };
-  const reason = known === undefined ? (whyUnsafe(past, tonight) ?? whyBusy(runs, pull)) : whyBusy(runs, pull);
+  const reason = (known === undefined ? whyUnsafe(past, tonight) : undefined) ?? whyBusy(runs, pull);
   const status: FollowStatus = {
     ...observationOf(pull, { ...assess(bareFacts(pull, before)), comments: [] }),
     ...{ state: 'stopped', remote, repairRuns: [] },
