@@ -28,11 +28,11 @@ const AFTER_MERGE = 'If something is missing, close this issue and reopen it, or
 const REFUSALS: Readonly<Record<DeliveryRefusal, readonly [finding: string, nextStep: string]>> = {
   push: [
     'a change for this issue is finished, but its push was refused.',
-    'Work goes on once a maintainer has allowed the push, or has set `branchPrefix` to a name that the rules for branches accept. The log of the run has the reason.',
+    'Work continues once a maintainer has allowed the push, or has set `branchPrefix` to a name that the rules for branches accept. The log of the run has the reason.',
   ],
   request: [
     'a change for this issue is finished and pushed, but GitHub refused to open its pull request.',
-    'Work goes on once a maintainer has allowed the token to create pull requests. The log of the run has the reason.',
+    'Work continues once a maintainer has allowed the token to create pull requests. The log of the run has the reason.',
   ],
   work: [
     'GitHub did not accept the change for this issue.',
@@ -87,7 +87,7 @@ function describeOutcome({ of = '', outcome, refusal }: IssueTry): readonly [fin
       other === undefined ? 'this issue seems to need no change.' : `this issue seems to be a duplicate of ${other}.`;
     return [finding, 'If you agree, close it. If not, say what is missing.'];
   }
-  if (other === undefined) return ['this issue needs an answer before work can go on.', 'Please answer below.'];
+  if (other === undefined) return ['this issue needs an answer before work can continue.', 'Please answer below.'];
   return [`this issue waits for ${other}.`, `Settle ${other} first, or answer below.`];
 }
 

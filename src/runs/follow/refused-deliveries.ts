@@ -53,7 +53,7 @@ async function listRefusedRuns(context: RunContext): Promise<readonly NamedRun[]
 function stoppedError(id: string, cause: SwarmError): SwarmError {
   const lines = [
     cause.message,
-    `to go on without that work: raft-manager runs delete ${id}`,
+    `to continue without that work: raft-manager runs delete ${id}`,
     'no new work was started, because it could not be delivered either',
   ];
   return new SwarmError(cause.code, lines.join('\n'));

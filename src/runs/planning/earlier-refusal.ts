@@ -48,7 +48,7 @@ export async function checkEarlierRefusal(records: IssueRecords, request: GoalRe
   if (isInconclusive && hasNews) return;
   const remedies = isInconclusive
     ? [`a rule for messages may refuse only the trial; once the work can be pushed, comment on #${first.number}`]
-    : [...PUSH_REMEDIES, 'the next night then goes on by itself'];
+    : [...PUSH_REMEDIES, 'the next night then continues by itself'];
   const refusal = `${fact}, and a trial push to ${forge.remote} was refused too: ${error.message}`;
   throw new SwarmError('WRONG_STATE', [refusal, ...remedies].join('\n'));
 }

@@ -83,7 +83,7 @@ function listChecks(
   ];
 }
 
-/** For each verify command that skips tests, how many. They are counted only where the work of the whole run is merged. */
+/** One sentence for each verify command that skips tests. Its counts are those of the whole run, since an item alone has none. */
 function listSkips(tasks: Report['tasks'], markup: Markup): readonly string[] {
   const verifications = tasks.flatMap(({ evidence }) => evidence?.verification ?? []);
   return [...new Map(verifications.map(({ command, tests }) => [command, tests]))].flatMap(([command, tests]) =>
