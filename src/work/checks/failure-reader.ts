@@ -12,6 +12,7 @@ import { EXCERPTS_HEADING, FailureExcerpts } from './failure-excerpts.ts';
 import { type OutputLine, OutputLineReader } from './failure-lines.ts';
 import { SignatureBuilder } from './failure-signature.ts';
 import { shapeOf } from './test-names.ts';
+import { UNLOADED_FILE } from './test-results/failed-files.ts';
 import { copyString } from './test-results/lines.ts';
 import { SEPARATOR } from './test-results/results.ts';
 
@@ -22,10 +23,6 @@ const MAX_ITEM_CHARS = 200;
 const MAX_UNLOADED_FILES = 1_000;
 /** The last lines of an output that `task show` and the board display. */
 const SHOWN_LINES = 40;
-
-/** A test file that vitest, pytest or jest could not load, in two consecutive lines. Other runners count it as a test. */
-const UNLOADED_FILE =
-  /\n *FAIL .* \[ (\S+) \]$|\nERROR (\S+\.py)(?: - |$)|^ ?FAIL +(\S+).*\n +● Test suite failed to run/;
 
 /** What is kept of the output of a failed command. */
 export interface OutputReport {

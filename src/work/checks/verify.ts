@@ -22,12 +22,13 @@ export interface VerifyResult extends StepResult {
 /**
  * Runs `verify` in a clean checkout, where its output stays. At most `jobs` (default 1) run at a time on this machine,
  * over all processes of this user; waiting does not count for the timeout. Its daemons end before the next one starts.
+ * With `isDetailed`, the results are those of `runDetailed`.
  *
  * @throws SwarmError STOPPED after `signal` while it waits.
  */
 export async function runVerify(
   worktree: Worktree,
-  step: Step & TurnOptions & { readonly jobs?: number },
+  step: Step & TurnOptions & { readonly jobs?: number; readonly isDetailed?: boolean },
 ): Promise<VerifyResult> {
   const { jobs = 1, timeline } = step;
   const release = await timed(timeline, 'seat', () =>
@@ -38,9 +39,11 @@ export async function runVerify(
   );
   // One pipe keeps the order of lines: cargo names a test program on standard error, and its tests on standard output.
   const piped = { ...step, command: `exec 2>&1; ${step.command}` };
+  const run = (own: Step): Promise<VerifyResult> =>
+    own.report === undefined ? runAndReadOutput(worktree, own) : runAndReadReports(worktree, own, own.report);
   try {
-    return await timed(timeline, 'verify', () =>
-      step.report === undefined ? runAndReadOutput(worktree, piped) : runAndReadReports(worktree, piped, step.report),
+    return await timed(timeline, 'verify', async () =>
+      step.isDetailed ? (await import('./detailed-run.ts')).runDetailed(worktree, piped, run) : run(piped),
     );
   } finally {
     await endDaemons(worktree, 'verify').finally(release);

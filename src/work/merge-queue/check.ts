@@ -31,6 +31,8 @@ export interface CheckOptions
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
   readonly verifyTimeoutMs?: Millis;
+  /** As for `Candidate.verify`. */
+  readonly isDetailed?: boolean;
   onOutput(text: string): void;
   /** Receives what `setup` prints. `onOutput` gets only a line that names the command. */
   onSetupOutput?(text: string): void;

@@ -162,6 +162,7 @@ export class GitWorkspace implements MergeWorkspace {
     const known = order.acceptsKnown && !order.isFresh ? await this.tests.takeOutcome(order) : undefined;
     if (known !== undefined) options.onOutput((known.kind === 'passed' ? known : known.failure).output);
     const outcome = known ?? (await this.#verify(checkout, order, options));
+    if (options.isDetailed) return outcome;
     await this.tests.keepOutcome(order, outcome.kind === 'passed' || order.turn === 'early' ? outcome : undefined);
     return outcome;
   }

@@ -127,6 +127,8 @@ export interface Candidate {
     readonly onTurn?: WaitListener | undefined;
     /** Shortens the time limit of `verify`, which begins with its turn. */
     readonly verifyTimeoutMs?: Millis;
+    /** Asks the runner for a report, and lists failed files as tests. Such results cannot be compared with those of other runs. */
+    readonly isDetailed?: boolean;
     /** The value of `TASK_IDS`. Default: the stacked tasks. */
     readonly taskIds?: readonly FullId[];
   }): Promise<CheckOutcome>;

@@ -13,10 +13,13 @@ export interface SuiteOrder {
   onOutput(text: string): void;
 }
 
+/** The subject of a run of new tests on older source. It is the only one that asks the runner for a report. */
+export const WITHOUT_CHANGE = 'without the change';
+
 interface SuiteRun {
   readonly commit: string;
   /** The name of the run in the history of the machine, so that the merge queue does not take it for one of its own. */
-  readonly subject: 'earlier tests' | 'proof';
+  readonly subject: 'earlier tests' | 'proof' | typeof WITHOUT_CHANGE;
   /** Whether `setup` must run, although its output could be reused. */
   readonly isFresh?: boolean;
   readonly verifyTimeoutMs?: Millis;
@@ -29,7 +32,7 @@ export async function runSuite(
 ): Promise<CheckOutcome> {
   const candidate = await workspace.stack({ parent: commit, batch: { task, requests: [], isFresh }, signal });
   const { tests: reported, ...outcome } = await candidate
-    .verify({ onOutput, signal, ...limit })
+    .verify({ isDetailed: subject === WITHOUT_CHANGE, onOutput, signal, ...limit })
     .finally(() => candidate.release());
   signal.throwIfAborted();
   // A runner that is stopped reports the tests that it interrupts as failed.

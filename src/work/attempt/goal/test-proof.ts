@@ -10,16 +10,20 @@ import { isPerTask } from '#domain/queue/check-key.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
 import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
-import { findUnrunTests, type ItemTests, judgeProofs } from '../../checks/proof/judge-proof.ts';
-import type { TestResults } from '../../checks/test-results/results.ts';
+import { findUnrunTests, type ItemTests, judgeProofs, type ProofRun } from '../../checks/proof/judge-proof.ts';
+import { type CommitRange, narrowProofs } from '../../checks/proof/narrow-proofs.ts';
 import { lastVerifyTime } from '../../checks/verify-time.ts';
 import { Objects } from '../../git/objects.ts';
 import type { Worktree } from '../../git/place.ts';
+import type { VerifyRun } from '../../merge-queue/port.ts';
 import { findMainlineCommit } from '../../worktree/record/task-commits.ts';
-import { runSuite, type SuiteOrder } from './suite-run.ts';
+import { runSuite, type SuiteOrder, WITHOUT_CHANGE } from './suite-run.ts';
 
 /** The time limit of `verify` on the base's source, relative to its usual time. The test of a hang or a slowdown may never end there. */
 const BASE_LIMIT = { factor: 4, extraMs: 10_000 } as const;
+
+/** How long further runs may start, counted from the first, even if the verdict waits for them. */
+const MIN_NARROWING_MS: Millis = 5 * 60_000;
 
 interface ProofOrder extends SuiteOrder {
   /** The tester's checkout, in which only git objects are written. */
@@ -34,8 +38,11 @@ interface ProofOrder extends SuiteOrder {
 /** What the result's run of `verify` says about the tests of the items. */
 export interface ProofTrial {
   readonly unrunTests: readonly UnrunTest[];
-  /** Runs `verify` on the base's source, unless that could show nothing. A failure to do so is inconclusive. */
-  prove(signal: AbortSignal): Promise<readonly ItemProof[]>;
+  /**
+   * Runs `verify` on the base's source, unless that could show nothing, and again for the items that stay undecided. A failure to
+   * do so is inconclusive. `hasTime` says whether further runs would delay nothing.
+   */
+  prove(signal: AbortSignal, hasTime?: () => boolean): Promise<readonly ItemProof[]>;
 }
 
 /** Reads the tests of the items, and runs `verify` on the result only if this machine has not kept that run. */
@@ -44,7 +51,7 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
   const { base, history } = task.worktree;
   const objects = new Objects(checkout.place, undefined);
   const backlog = new Map<string, ItemTests>();
-  for (const { commits: own = [], id } of items.filter(({ commits }) => commits !== undefined)) {
+  for (const { commits: own = [], id } of items.filter((item) => item.commits !== undefined)) {
     const commits: string[] = [];
     for (const { commit, task: taskId } of own)
       commits.push(await findMainlineCommit(checkout.place, { commit, history, taskId }));
@@ -55,9 +62,13 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
     task.worktree.verify !== undefined &&
     !isPerTask(task) &&
     [...backlog.values()].some(({ files }) => files.length > 0);
-  const result = mayRun ? await obtainResults(head, order) : undefined;
+  const result = mayRun ? await obtainRun(order, { commit: head, subject: 'proof' }) : undefined;
   const unrun =
-    result && findUnrunTests(backlog, { result, base: await obtainResults(base, { ...order, isFirst: false }) });
+    result &&
+    findUnrunTests(backlog, {
+      result,
+      base: await obtainRun({ ...order, isFirst: false }, { commit: base, subject: 'proof' }),
+    });
   const unrunTests = [...backlog].flatMap(([item, { tests }]) =>
     tests.flatMap((test) =>
       test.isNew && (unrun?.certain.has(test) || unrun?.possible.has(test))
@@ -65,14 +76,21 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
         : [],
     ),
   );
-  const prove: ProofTrial['prove'] = async (signal) => {
-    const tree = result && (await writeBaseWithTests(checkout, { base, head }).catch(ifSwarmError));
+  const prove: ProofTrial['prove'] = async (signal, hasTime = () => false) => {
     const usualMs = await lastVerifyTime(checkout.place, task.worktree);
     const limit = present({ verifyTimeoutMs: usualMs && usualMs * BASE_LIMIT.factor + BASE_LIMIT.extraMs });
-    const without = tree
-      ? await obtainResults(await commitTree(checkout, tree, head), { ...order, signal }, limit)
-      : undefined;
-    return [...judgeProofs(backlog, { result, unrun, without })].map(([item, { names, outcome }]) => ({
+    const judge = async ({ backlog: within, ...range }: CommitRange) => {
+      const tree = result && (await writeBaseWithTests(checkout, range).catch(ifSwarmError));
+      const commit = tree && (await commitTree(checkout, tree, range.head));
+      const without = commit
+        ? await obtainRun({ ...order, signal }, { commit, subject: WITHOUT_CHANGE, ...limit })
+        : undefined;
+      return judgeProofs(within, { result, unrun, without });
+    };
+    const deadline = performance.now() + MIN_NARROWING_MS;
+    const mayContinue = (): boolean => result !== undefined && (hasTime() || performance.now() < deadline);
+    const proofs = await narrowProofs(checkout, { backlog, base, head, judge, mayContinue });
+    return [...proofs].map(([item, { names, outcome }]) => ({
       item,
       outcome,
       names: names.slice(0, MAX_EVIDENCE_ITEMS).map((name) => clip(name, MAX_LINE_CHARS)),
@@ -81,16 +99,14 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
   return { unrunTests, prove };
 }
 
-/** The results of `verify` on the files of `commit`. Undefined if no known runner reports any, or the commands cannot run. */
-async function obtainResults(
-  commit: string,
-  order: ProofOrder,
-  limit: { readonly verifyTimeoutMs?: Millis } = {},
-): Promise<TestResults | undefined> {
+/** A run of `verify` that this machine has kept, or else a new one. Undefined if it has no results, or the commands cannot run. */
+async function obtainRun(order: ProofOrder, run: Parameters<typeof runSuite>[1]): Promise<ProofRun | undefined> {
   const { isFirst, signal, task, workspace } = order;
-  const known = (await workspace.tests.read({ commit, task })).at(-1);
-  if (known !== undefined || !isFirst) return known?.tests;
-  const outcome = await runSuite(order, { commit, subject: 'proof', ...limit }).catch(ifSwarmError);
+  const isAlike = ({ subject }: VerifyRun): boolean =>
+    (subject === WITHOUT_CHANGE) === (run.subject === WITHOUT_CHANGE);
+  const known = (await workspace.tests.read({ commit: run.commit, task })).findLast(isAlike);
+  if (known !== undefined || !isFirst) return known?.tests && { ...known.tests, hasPassed: known.hasPassed };
+  const outcome = await runSuite(order, run).catch(ifSwarmError);
   signal.throwIfAborted();
-  return outcome?.tests;
+  return outcome?.tests && { ...outcome.tests, hasPassed: outcome.kind === 'passed' };
 }

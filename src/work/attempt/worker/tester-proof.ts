@@ -56,11 +56,12 @@ export async function openTesterProof(checkout: Worktree, tester: Tester): Promi
     return { ...NO_PROOF, unrunTests: unrunTests.filter(({ item }) => areas.get(item) === record.spec.role?.area) };
   const beside: TesterProof['beside'] = async (ask) => {
     const stop = new AbortController();
+    let isTesterWorking = true;
     const signal = AbortSignal.any([lease.signal, stop.signal]);
     // A proof only informs, whereas no verdict counts without the earlier tests.
     const prove = async () => ({
       earlier: await runDueTests({ ...order, items: all, signal, tasks }),
-      proofs: trial && ((await trial.prove(signal).catch(ifSwarmError)) ?? []),
+      proofs: trial && ((await trial.prove(signal, () => isTesterWorking).catch(ifSwarmError)) ?? []),
     });
     // The tests would use the tester's server or database.
     const isLater = namesSharedService(record.spec) || (await hasDaemons(checkout));
@@ -68,6 +69,7 @@ export async function openTesterProof(checkout: Worktree, tester: Tester): Promi
     const ended = Promise.allSettled([running]);
     try {
       const outcome = await ask();
+      isTesterWorking = false;
       if (!('result' in outcome) || outcome.result?.check === undefined) return outcome;
       const { earlier, proofs } = await (running ?? endDaemons(checkout).then(prove));
       const check = { ...outcome.result.check, ...present({ proofs }) };

@@ -23,7 +23,7 @@ export async function readItemTests(checkout: Worktree, { commits, head, objects
   const final = new Map((await objects.tree(head)).map(({ id, path }) => [path, id]));
   const kept = changes.filter(([path, { to }]) => mayHoldTests(path) && to !== undefined && final.has(path));
   const sources = kept.filter(([path]) => mayHaveTests(path));
-  const ids = sources.flatMap(([path, { from, to }]) => [objectOf(from), objectOf(to), final.get(path)]);
+  const ids = kept.flatMap(([path, { from, to }]) => [objectOf(from), objectOf(to), final.get(path)]);
   const texts = await readTexts(
     checkout,
     ids.flatMap((id) => id ?? []),
@@ -36,17 +36,39 @@ export async function readItemTests(checkout: Worktree, { commits, head, objects
     const changed = new Set(
       declared(objectOf(to)).flatMap((test) => (unchanged.has(contentOf(test)) ? [] : test.name)),
     );
+    const carried = new Set(
+      listDeclaredTests(
+        path,
+        carriedText(
+          path,
+          [from, to].map((one) => texts.get(objectOf(one))),
+        ),
+      ).map(contentOf),
+    );
+    const isLeft = declared(objectOf(to)).some((test) => changed.has(test.name) && !carried.has(contentOf(test)));
     for (const { name, skips } of declared(final.get(path)).filter((test) => changed.has(test.name))) {
       const key = `${path}\0${name}`;
       const isDoubtful = from === undefined || skips.length > 0;
-      if (!tests.has(key)) tests.set(key, { path, name, isNew: !names.has(name), isDoubtful });
+      if (!tests.has(key)) tests.set(key, { path, name, isNew: !names.has(name), isDoubtful, isLeft });
     }
   }
   const files = [
     ...kept.flatMap(([path]) => (isTestFile(path) ? path : [])),
     ...[...tests.values()].map(({ path }) => path),
   ];
-  return { files: [...new Set(files)], tests: [...tests.values()] };
+  const paths = [...new Set(files)];
+  return {
+    commits,
+    files: paths,
+    tests: [...tests.values()],
+    texts: paths.flatMap((path) => texts.get(final.get(path)) ?? []),
+  };
+}
+
+/** The text that `writeBaseWithTests` gives a changed file. Of a source file, it takes only the test modules of Rust. */
+function carriedText(path: string, [before, after]: readonly (string | undefined)[]): string | undefined {
+  if (isTestFile(path)) return after;
+  return before === undefined || after === undefined ? undefined : withEarlierModules(after, before);
 }
 
 /** The tests of a file. A call within a test that looks like a declaration, such as of a helper `test`, is a part of that test. */

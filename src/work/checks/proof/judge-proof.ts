@@ -1,24 +1,33 @@
 /** Decides from two runs of `verify` whether the tests of each item prove its change. */
 
+import { posix } from 'node:path';
 import type { TestProof } from '#domain/item/item.ts';
+import { testFileKind } from '../../worktree/files/test-files.ts';
 import { type TestResults, totalOf } from '../test-results/results.ts';
-import { type DeclaredTest, hasLiteralTitle, RunIndex } from './run-index.ts';
+import { mayHaveTests } from '../weakened/test-cases.ts';
+import { type DeclaredTest, hasLiteralTitle, type RunCase, RunIndex } from './run-index.ts';
 
 /** A test that an item has added or changed. `isDoubtful`: its file is new, or it may skip itself. */
 export interface ChangedTest extends DeclaredTest {
   readonly isNew: boolean;
   readonly isDoubtful: boolean;
+  /** Whether it is inside the source in such a way that the older source does not get it. */
+  readonly isLeft: boolean;
 }
 
 /** What the commits of an item change among the tests. `files` also has fixtures and helpers. */
 export interface ItemTests {
+  readonly commits: readonly string[];
   readonly files: readonly string[];
+  /** The contents of `files` in the result, without the largest. */
+  readonly texts: readonly string[];
   readonly tests: readonly ChangedTest[];
 }
 
-type Backlog = ReadonlyMap<string, ItemTests>;
+/** The tests of items, by their ids. */
+export type Backlog = ReadonlyMap<string, ItemTests>;
 
-/** The tests that `verify` has not run on the result: `certain` ones, and `possible` ones if the runner names no passed test. */
+/** The tests that `verify` has not run on the result: `certain` ones, and `possible` ones if names cannot tell. */
 export type UnrunTests = Readonly<Record<'certain' | 'possible', ReadonlySet<ChangedTest>>>;
 
 /** Finds the tests of `backlog` that are missing from the `result`. The counts of the `base`, if known, stand in for names. */
@@ -28,100 +37,171 @@ export function findUnrunTests(
 ): UnrunTests {
   const index = new RunIndex(result);
   const tests = [...backlog.values()].flatMap((item) => item.tests);
-  const isNamed = result.isNamed && result.counts.packages === undefined;
-  const certain = tests.filter((test) => {
-    const statuses = index.statusesOf(test);
-    return statuses.size === 0 ? isNamed && hasLiteralTitle(test) : statuses.size === 1 && statuses.has('skipped');
+  const isNamed = namesAllTests(result);
+  const unnamed = tests.filter((test) => isNamed && hasLiteralTitle(test) && index.casesOf(test).length === 0);
+  const skipped = tests.filter((test) => {
+    const cases = index.casesOf(test);
+    return cases.length > 0 && cases.every(({ status }) => status === 'skipped');
   });
+  const certain = [...skipped, ...unnamed.filter((test) => !index.resembles(test))];
   const added = tests.filter(({ isNew }) => isNew);
   const isShort = !isNamed && (base === undefined || result.counts.passed - base.counts.passed < added.length);
-  const possible = isShort ? added.filter(({ isDoubtful }) => isDoubtful) : [];
+  const possible = isShort ? added.filter(({ isDoubtful }) => isDoubtful) : unnamed;
   return { certain: new Set(certain), possible: new Set(possible) };
 }
 
-/** What is known of the runs of `verify`. `without` is that on the base's source; undefined if it has given no results. */
-interface Runs {
-  readonly result: TestResults | undefined;
-  readonly unrun: UnrunTests | undefined;
-  readonly without: TestResults | undefined;
+/** The results of a run of `verify`, and whether the command has passed. */
+export interface ProofRun extends TestResults {
+  readonly hasPassed: boolean;
 }
 
-/** The proof of each item of `backlog`, by its id. */
+/** What is known of the runs of `verify`. `without` is that on the older source; undefined if it has given no results. */
+interface Runs {
+  readonly result: ProofRun | undefined;
+  readonly unrun: UnrunTests | undefined;
+  readonly without: ProofRun | undefined;
+}
+
+/** The proof of each item of `backlog`, by its id. The backlog has all items whose tests `without` has added to its source. */
 export function judgeProofs(backlog: Backlog, { result, unrun, without }: Runs): ReadonlyMap<string, TestProof> {
-  const [index, own] = [without && new RunIndex(without), result && new RunIndex(result)];
-  const owners = countOwners(backlog);
-  const isComplete = without !== undefined && result !== undefined && totalOf(without.counts) >= totalOf(result.counts);
-  const isExplained = index?.failsOnlyIn([...backlog.values()].flatMap(({ tests }) => tests)) === true;
-  const judge = ({ files, tests }: ItemTests): TestProof => {
-    const missing = tests.filter((test) => unrun?.certain.has(test));
+  const comparison = result && without && new Comparison([...backlog.values()], { result, without });
+  const judge = (item: ItemTests): TestProof => {
+    const missing = item.tests.filter((test) => unrun?.certain.has(test));
     const as = (outcome: TestProof['outcome']): TestProof => ({ outcome, names: missing.map(({ name }) => name) });
-    if (files.length === 0) return as('absent');
-    if (tests.length > 0 && missing.length === tests.length) return as('not-run');
-    if (index === undefined || without === undefined) return as('inconclusive');
-    const ran = tests.filter((test) => !missing.includes(test));
-    const failing = ran.filter((test) => index.statusesOf(test).has('failed') && !own?.statusesOf(test).has('failed'));
-    const unloaded = files.filter((path) => index.hasFailedFile(path));
-    // What several items have changed may fail for the lack of any of them, and a runner may not tell equal titles apart.
-    const isOwn = (test: ChangedTest): boolean =>
-      owners.get(keyOf(test)) === 1 &&
-      (owners.get(keyOf({ ...test, path: '' })) === 1 || index.statusesOf(test).size === 1);
-    const names = [
-      ...failing.flatMap((test) => (isOwn(test) ? test.name : [])),
-      ...unloaded.filter((path) => owners.get(unitOf(path)) === 1),
-    ];
+    if (item.files.length === 0) return as('absent');
+    const ran = item.tests.filter((test) => !missing.includes(test));
+    if (missing.length > 0 && ran.length === 0) return as('not-run');
+    const names = comparison?.listOwnFailures(item) ?? [];
     if (names.length > 0) return { outcome: 'fail-without', names };
-    if (failing.length + unloaded.length > 0 || ran.some((test) => unrun?.possible.has(test)))
-      return as('inconclusive');
-    return as(
-      haveAllPassed({ files, tests }, { ran, index, isComplete, isExplained, without })
-        ? 'pass-without'
-        : 'inconclusive',
-    );
+    const hasPassed = (test: ChangedTest): boolean =>
+      comparison?.hasPassed(test, unrun?.possible.has(test) ? 'by name' : 'also by count') === true;
+    return as(comparison?.isClearOf(item) && ran.every(hasPassed) ? 'pass-without' : 'inconclusive');
   };
   return new Map([...backlog].map(([id, item]) => [id, judge(item)]));
 }
 
-interface BaseRun {
-  readonly without: TestResults;
-  readonly index: RunIndex;
-  /** Whether it has as many tests as the result. A runner may stop at its first failure, or leave out a file that does not load. */
-  readonly isComplete: boolean;
-  /** Whether each named failure is a changed test of some item. Another may be the item's, under a title that was not recognised. */
-  readonly isExplained: boolean;
-  /** The tests of the item that run on the result. */
-  readonly ran: readonly ChangedTest[];
+/** A failure on the older source that may be an item's, with the name of the item's test or file. */
+type Claim = readonly [failure: RunCase, name: string];
+
+/** Compares the run on the older source with that on the result, and attributes the new failures to items. */
+class Comparison {
+  readonly #runs: Readonly<Record<'result' | 'without', ProofRun>>;
+  readonly #result: RunIndex;
+  readonly #without: RunIndex;
+  readonly #claims = new Map<ItemTests, readonly Claim[]>();
+  /** The changes that each failure may belong to. */
+  readonly #owners = new Map<RunCase, Set<string>>();
+  /** The new failures that are neither a changed test nor a changed file. */
+  readonly #unclaimed: readonly RunCase[];
+  readonly #isAlone: boolean;
+
+  constructor(items: readonly ItemTests[], runs: Readonly<Record<'result' | 'without', ProofRun>>) {
+    this.#runs = runs;
+    this.#result = new RunIndex(runs.result);
+    this.#without = new RunIndex(runs.without);
+    // A file may fail to load because of a helper that it imports.
+    const helpers = items.filter((item) => listSupportFiles(item).some(isHelper)).map(changeOf);
+    for (const item of items) {
+      const tests = item.tests.flatMap((test) =>
+        this.#without
+          .casesOf(test)
+          .filter(isFailed)
+          .map((one): Claim => [one, test.name]),
+      );
+      const files = item.files.flatMap((path) => this.#without.failuresOfFile(path).map((one): Claim => [one, path]));
+      this.#claims.set(item, [...tests, ...files]);
+      for (const [failure] of files) this.#owners.getOrInsert(failure, new Set(helpers));
+      for (const [failure] of [...tests, ...files]) this.#owners.getOrInsert(failure, new Set()).add(changeOf(item));
+    }
+    const old = new Set(this.#result.failures.map(titleOf));
+    this.#unclaimed = this.#without.failures.filter((one) => !this.#owners.has(one) && !old.has(titleOf(one)));
+    this.#isAlone = new Set(items.filter(({ files }) => files.length > 0).map(changeOf)).size === 1;
+  }
+
+  /** The names of the item's tests and files that fail only without the change, and that no other item has changed. */
+  listOwnFailures(item: ItemTests): readonly string[] {
+    const { result } = this.#runs;
+    if (result.counts.failed > 0 && !isFullyRead(result)) return [];
+    const failsAnyway = (name: string): boolean =>
+      item.tests.some((test) => test.name === name && this.#result.casesOf(test).some(isFailed)) ||
+      // The run of the result does not list the files that fail as a whole.
+      (!result.hasPassed && item.files.includes(name));
+    const claims = this.#claims.get(item) ?? [];
+    const own = claims.flatMap(([failure, name]) => (this.#owners.get(failure)?.size === 1 ? name : []));
+    // A changed table, snapshot or helper fails tests whose own text is unchanged. Other failures may be flaky tests.
+    const indirect = this.#isAlone && result.hasPassed ? this.#unclaimed.filter((one) => mentions(item, one)) : [];
+    return [...new Set(own.length > 0 ? own : indirect.map(titleOf))].filter((name) => !failsAnyway(name));
+  }
+
+  /** Whether every failure has been read, and each is another item's or in another file. */
+  isClearOf(item: ItemTests): boolean {
+    const { without } = this.#runs;
+    const isElsewhere = ({ file }: RunCase): boolean =>
+      file !== undefined && !item.files.some((path) => posix.basename(path) === file);
+    if (!isFullyRead(without) || !this.#unclaimed.every(isElsewhere) || this.#claims.get(item)?.length !== 0)
+      return false;
+    // Any test may read a changed fixture.
+    return without.hasPassed || listSupportFiles(item).length === 0;
+  }
+
+  /** Whether a test that is not named as failed has run and passed on the older source. */
+  hasPassed(test: ChangedTest, evidence: 'by name' | 'also by count'): boolean {
+    const { result, without } = this.#runs;
+    const [here, there] = [this.#without, this.#result].map((index) => index.casesOf(test));
+    const [passed = 0, expected = 0] = [here, there].map(
+      (all = []) => all.filter((one) => one.status === 'passed').length,
+    );
+    if (test.isLeft) return false;
+    // A runner may stop at its first failure, after it has passed another test of the same name.
+    if (passed > 0) return without.hasPassed || passed >= expected;
+    if (evidence === 'by name' || here?.length !== 0) return false;
+    if (hasLiteralTitle(test) ? namesAllTests(without) : !without.hasPassed) return false;
+    if (without.counts.skipped > result.counts.skipped) return false;
+    // A Go package that fails may have crashed before the test.
+    const isComplete = result.counts.packages === undefined && totalOf(without.counts) >= totalOf(result.counts);
+    return isComplete || (without.hasPassed && !test.isDoubtful);
+  }
 }
 
-/** Whether the tests of an item, of which none is named as failed, are known to have passed on the base's source. */
-function haveAllPassed(
-  { files, tests }: ItemTests,
-  { index, isComplete, isExplained, ran, without }: BaseRun,
-): boolean {
-  const { counts, names } = without;
-  if (isComplete && counts.failed === 0) return true;
-  // Any test may read a changed fixture.
-  if (!files.every((path) => tests.some((test) => test.path === path))) return false;
-  const hasAllNames = isComplete && isExplained && (names?.failed.length ?? 0) >= counts.failed;
-  return ran.every((test) => index.statusesOf(test).has('passed') || (hasAllNames && hasLiteralTitle(test)));
+/** Whether a run has a name for each of its failures. A command that fails without any may have a failure that was not counted. */
+function isFullyRead({ counts, hasPassed, isPartial, names }: ProofRun): boolean {
+  return !isPartial && (names?.failed.length ?? 0) >= Math.max(counts.failed, hasPassed ? 0 : 1);
 }
 
-/** The number of items that have changed each test, each title in any file, and each unit of files that loads or fails together. */
-function countOwners(backlog: Backlog): ReadonlyMap<string, number> {
-  const owners = new Map<string, number>();
-  for (const { files, tests } of backlog.values())
-    for (const key of new Set([
-      ...files.map(unitOf),
-      ...tests.flatMap((test) => [keyOf(test), keyOf({ ...test, path: '' })]),
-    ]))
-      owners.set(key, (owners.get(key) ?? 0) + 1);
-  return owners;
+/** Identifies the change of an item. Items that have the same commits, such as duplicate issues, are one change. */
+function changeOf({ commits }: ItemTests): string {
+  return commits.join();
 }
 
-function keyOf({ name, path }: DeclaredTest): string {
-  return `${path}\0${name}`;
+/** The changed files of an item that have none of its tests. */
+function listSupportFiles({ files, tests }: ItemTests): readonly string[] {
+  return files.filter((path) => !tests.some((test) => test.path === path));
 }
 
-/** Go compiles the tests of a directory together. */
-function unitOf(path: string): string {
-  return path.replace(/[^/]*\.go$/, '*.go');
+function isHelper(path: string): boolean {
+  return testFileKind(path) === 'support' && mayHaveTests(path);
+}
+
+function namesAllTests({ counts, isNamed }: TestResults): boolean {
+  return isNamed && counts.packages === undefined;
+}
+
+function isFailed({ status }: RunCase): boolean {
+  return status === 'failed';
+}
+
+/** The last part of a case's name, on which the text and the reports of a runner agree. */
+function titleOf({ name }: RunCase): string {
+  return name.split(/ > |::/).at(-1) ?? name;
+}
+
+/** Whether a case is in a file of the item, has its title there, or is named after one of the item's fixtures. */
+function mentions({ files, texts }: ItemTests, one: RunCase): boolean {
+  const title = titleOf(one).replace(/\[.*|(?<=^Test\w*)\/.*| - should panic$/, '');
+  const isNamedAfter = (path: string): boolean =>
+    one.file === posix.basename(path) ||
+    titleOf(one)
+      .split(/[^\w-]+/)
+      .includes(posix.parse(path).name);
+  return files.some(isNamedAfter) || (title !== '' && texts.some((text) => text.includes(title)));
 }

@@ -1,10 +1,11 @@
-/** Reads the output of Rust's test harness, which `cargo test` runs for each target. It names no tests with `--quiet`. */
+/** Reads the output of Rust's test harness, which `cargo test` runs for each target. It names only failures with `--quiet`. */
 
 import { countsIn, type Format, type FormatContext } from './format.ts';
 import { SEPARATOR, summarised, Tally, totalOf } from './results.ts';
 
 const WORDS = { passed: 'passed', measured: 'passed', failed: 'failed', ignored: 'skipped' } as const;
 const RESULT = /^test (.+?) \.\.\. (ok|FAILED|ignored)\b/;
+const QUIET_FAILURE = /^(.+) --- (FAILED)$/;
 
 export class CargoFormat implements Format {
   readonly #context: FormatContext;
@@ -39,7 +40,7 @@ export class CargoFormat implements Format {
   }
 
   #readTest(line: string): void {
-    const [, name, outcome] = RESULT.exec(line) ?? [];
+    const [, name, outcome] = RESULT.exec(line) ?? QUIET_FAILURE.exec(line) ?? [];
     if (name !== undefined) {
       const status = outcome === 'ok' ? 'passed' : 'failed';
       // The line of a documentation test changes with every edit above it.

@@ -16,6 +16,7 @@ type Attributes = Readonly<Record<string, string | undefined>>;
  * that it refers to.
  */
 export class JunitReader {
+  readonly format = 'JUnit XML';
   readonly #checkout: Checkout;
   readonly #parser = parser(true, { maxBufferLength: MAX_TOKEN_CHARS });
   readonly #tally = new Tally();

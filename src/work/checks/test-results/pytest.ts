@@ -25,7 +25,8 @@ const QUIET_SUMMARY =
   /^((?:[1-9]\d* (?:x?passed|x?failed|skipped|deselected|errors?|tests? collected)|no tests ran)\b.*) in \d+\.\d\ds(?: \([\d:]+\))?$/;
 const RESULT = /^([^\s:]+::.*) (PASSED|XPASS|SKIPPED|XFAIL)(?: \(.*\))?(?: +\[[ \d%/]+\])?$/;
 const XDIST_RESULT = /^\[gw\d+\](?: \[[ \d%/]+\])? (PASSED|XPASS|SKIPPED|XFAIL) (.*)$/;
-const FAILURE = /^(?:FAILED|ERROR) ([^\s:]+::[^\s[]+(?:\[.*?\])?)(?: - .*)?$/;
+/** A line of the short summary. A failed subtest has its parameters after `SUBFAILED`, and its test may still be listed as passed. */
+const FAILURE = /^(?:FAILED|ERROR|SUBFAILED[[(].*?[\])]) ([^\s:]+::[^\s[]+(?:\[.*?\])?)(?: - .*)?$/;
 const PROGRESS = /^([.sxXFE]+) +\[ *(\d+)%\]$/;
 
 export class PytestFormat implements Format {

@@ -1,15 +1,17 @@
-/** Reads one report file, in JUnit XML or TAP. */
+/** Reads one report file, in JUnit XML, TAP or the JSON of jest. */
 
 import { createReadStream } from 'node:fs';
 import { TextDecoder } from 'node:util';
 import { encodingOf } from '#base/shell/encoding.ts';
 import type { Checkout } from './checkout.ts';
+import { parseJestReport } from './jest-json.ts';
 import { JunitReader } from './junit.ts';
 import { LineSplitter } from './lines.ts';
 import { Tally, type TestRun } from './results.ts';
 import { TapFormat } from './tap.ts';
 
 interface ReportReader {
+  readonly format: string;
   write(text: string): void;
   end(): TestRun;
 }
@@ -30,11 +32,23 @@ export async function readReportFile(
     decoder ??= new TextDecoder(encodingOf(chunk));
     const text = decoder.decode(chunk, { stream: true });
     if (reader === undefined && text.trim() === '') continue;
-    reader ??= text.trimStart().startsWith('<') ? new JunitReader(checkout) : tapReader(checkout);
+    reader ??= openReader(text.trimStart(), checkout);
     reader.write(text);
   }
   if (reader === undefined) throw new SyntaxError('the file is empty');
-  return { format: reader instanceof JunitReader ? 'JUnit XML' : 'TAP', run: reader.end() };
+  return { format: reader.format, run: reader.end() };
+}
+
+/** The reader for a report that begins with `start`. */
+function openReader(start: string, checkout: Checkout): ReportReader {
+  if (start.startsWith('<')) return new JunitReader(checkout);
+  if (!start.startsWith('{"numFailedTestSuites"')) return tapReader(checkout);
+  const parts: string[] = [];
+  return {
+    format: 'jest',
+    write: (text) => void parts.push(text),
+    end: () => parseJestReport(parts.join(''), checkout),
+  };
 }
 
 function tapReader(checkout: Checkout): ReportReader {
@@ -50,6 +64,7 @@ function tapReader(checkout: Checkout): ReportReader {
     previous = line;
   });
   return {
+    format: 'TAP',
     write: (text) => lines.write(text),
     end: () => {
       lines.end();

@@ -13,6 +13,11 @@ export class VitestFormat implements Format {
   /** The name of the last failed test. A test with several errors is listed once for each. */
   #lastFailure: string | undefined;
   #isInTestOutput = false;
+  /**
+   * The number of failures that the last summary has counted, and that are still to be named. vitest lists failures on standard
+   * error and the summary on standard output. Node queues each stream while their pipe is full, so the summary can overtake the list.
+   */
+  #awaited = 0;
 
   constructor(context: FormatContext) {
     this.#context = context;
@@ -26,19 +31,27 @@ export class VitestFormat implements Format {
     if (mark === 'FAIL') this.#addFailure(name);
     else if (mark !== undefined) this.#seen.add(mark === '✓' ? 'passed' : 'skipped', name.replace(DETAILS, ''));
     else if (/^ +Tests {2}/.test(line) && /^ +Test Files {2}/.test(previous)) {
-      this.#context.emit('vitest', summarised(countsIn(line, WORDS), this.#seen));
-      this.forget();
-    }
+      const counts = countsIn(line, WORDS);
+      this.#context.emit('vitest', summarised(counts, this.#seen));
+      this.#awaited = counts.failed - this.#seen.counts.failed;
+      this.#seen = new Tally();
+    } else if (line.startsWith(' RUN ')) this.forget();
     return false;
   }
 
   forget(): void {
     this.#seen = new Tally();
     this.#lastFailure = undefined;
+    this.#awaited = 0;
   }
 
   #addFailure(name: string): void {
-    if (name !== this.#lastFailure) this.#seen.add('failed', name);
+    if (name === this.#lastFailure) return;
     this.#lastFailure = name;
+    if (this.#awaited <= 0) return this.#seen.add('failed', name);
+    this.#awaited -= 1;
+    const late = new Tally();
+    late.add('failed', name);
+    this.#context.emit('vitest', { ...summarised({}), tests: late.tests });
   }
 }

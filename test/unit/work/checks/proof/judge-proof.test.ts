@@ -2,20 +2,32 @@ import { expect, test } from 'vitest';
 import { findUnrunTests, judgeProofs } from '#work/checks/proof/judge-proof.ts';
 
 type Names = Partial<Record<'failed' | 'passed' | 'skipped', readonly string[]>>;
+type Counts = Partial<Record<'unnamed' | 'unread', number>>;
 
-/** A run with these names, and `unnamed` further tests that have passed. */
-function runOf({ failed = [], passed = [], skipped = [], unnamed = 0 }: Names & { readonly unnamed?: number }) {
-  const counts = { failed: failed.length, passed: passed.length + unnamed, skipped: skipped.length };
-  return { counts, isNamed: unnamed === 0, names: { failed, passed, skipped }, runners: [] };
+/** A run with these names, and `unnamed` further tests that have passed, and `unread` ones that have failed. */
+function runOf({ failed = [], passed = [], skipped = [], unnamed = 0, unread = 0 }: Names & Counts) {
+  const counts = { failed: failed.length + unread, passed: passed.length + unnamed, skipped: skipped.length };
+  return {
+    counts,
+    hasPassed: counts.failed === 0,
+    isNamed: unnamed === 0,
+    names: { failed, passed, skipped },
+    runners: [],
+  };
 }
 
 /** The tests of an item, each as `PATH: NAME`. A path alone is a fixture. */
-function itemOf(entries: readonly string[]) {
+function itemOf(entries: readonly string[], commit: string) {
   const pairs = entries.map((entry) => entry.split(': '));
   const tests = pairs.flatMap(([path, name]) =>
     name ? { path, name, isNew: true, isDoubtful: path.includes('new') } : [],
   );
-  return { files: [...new Set(pairs.map(([path]) => path))], tests };
+  return {
+    commits: [commit],
+    files: [...new Set(pairs.map(([path]) => path))],
+    tests,
+    texts: ["it('reads the table')"],
+  };
 }
 
 const [A, B] = ['t/a.test.js: adds', 't/a.test.js: sorts'];
@@ -180,11 +192,67 @@ test.each([
     why: 'packages of Go do not compile',
     items: [['a/a_test.go: TestA'], ['a/b_test.go: TestB'], ['c/c_test.go: TestC']],
     result: { passed: ['m/a > TestA', 'm/a > TestB', 'm/c > TestC'] },
-    without: { failed: ['m/a', 'm/c'] },
-    outcomes: 'inconclusive inconclusive fail-without',
+    without: { failed: ['m/a', 'm/c', 'a/b_test.go', 'c/c_test.go'] },
+    outcomes: 'inconclusive fail-without fail-without',
   },
+  {
+    why: 'a row of the table passes, and a failure was not read',
+    items: [['t/a.test.js: adds %d']],
+    result: { passed: ['adds 1', 'adds 2'] },
+    without: { passed: ['adds 1'], unread: 1 },
+    outcomes: 'inconclusive',
+  },
+  {
+    why: 'the test passes, and a failure is of no item',
+    ...{ items: [[A], [B]], result: BOTH, without: { ...BOTH, failed: ['reads the table'] } },
+    outcomes: 'inconclusive inconclusive',
+  },
+  {
+    why: 'the only item has changed the data of an unchanged test',
+    ...{ items: [[A]], result: BOTH, without: { ...BOTH, failed: ['reads the table'] } },
+    outcomes: 'fail-without',
+  },
+  {
+    why: 'a subtest is named after the fixture of the only item',
+    ...{ items: [['testdata/empty.txt']], result: BOTH, without: { failed: ['m > TestFiles/empty.txt'] } },
+    outcomes: 'fail-without',
+  },
+  {
+    why: 'the helper of another item may keep a file from loading',
+    ...{ items: [[A], ['test/helper.js']], result: BOTH, without: { failed: ['t/a.test.js'] } },
+    outcomes: 'inconclusive inconclusive',
+  },
+  {
+    why: 'the pattern of one title matches the test of another item',
+    items: [['t/a.test.js: adds %s'], ['t/a.test.js: adds tax']],
+    result: { passed: ['adds one', 'adds tax'] },
+    without: { passed: ['adds one'], failed: ['adds tax'] },
+    outcomes: 'inconclusive inconclusive',
+  },
+  {
+    why: 'the test skips itself without the change',
+    ...{ items: [[A]], result: BOTH, without: { passed: ['cart > sorts'], skipped: ['cart > adds'] } },
+    outcomes: 'inconclusive',
+  },
+  {
+    why: 'the runner prints the title in an unknown way',
+    ...{ items: [[A]], result: { passed: ['cart adds 1'] }, without: { passed: ['cart adds 1'] } },
+    outcomes: 'inconclusive',
+  },
+  ...[
+    ['t/a.rs: too_many', 't/a.rs > too_many - should panic'],
+    ['tests/cart.rs: adds', 'tests/tests.rs > cart::adds'],
+    ['t/a.test.js: cuts  %d > 100', 'cart > cuts 101 > 100'],
+    ['t/a.test.js: trims \\t and \\u00a0', 'trims \t and \u00a0'],
+  ].map(([own = '', name = '']) => ({
+    ...{ why: `the runner says ${name}`, items: [[own]], result: { passed: [name] }, without: { failed: [name] } },
+    outcomes: 'fail-without',
+  })),
 ])('$why: $outcomes', ({ base, items, outcomes, without, ...runs }) => {
-  const [backlog, result] = [new Map(items.map((entries, at) => [`i${at}`, itemOf(entries)])), runOf(runs.result)];
+  const [backlog, result] = [
+    new Map(items.map((entries, at) => [`i${at}`, itemOf(entries, `c${at}`)])),
+    runOf(runs.result),
+  ];
   const unrun = findUnrunTests(backlog, { base: base && runOf(base), result });
   const proofs = judgeProofs(backlog, { result, unrun, without: without && runOf(without) });
   expect([...proofs.values()].map(({ outcome }) => outcome).join(' ')).toBe(outcomes);
