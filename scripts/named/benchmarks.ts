@@ -28,6 +28,7 @@ export const BENCHMARKS: NamedCommands = {
   parsers: { about: 'the costliest mutated input of each parser', command: tsx('bench/parsers.ts'), skipsBuild: true },
   peers: { about: 'durable writes beside etcd, NATS JetStream and BullMQ', command: tsx('bench/peers.ts') },
   plan: { about: 'the time from run to verified work', command: tsx('bench/plan.ts') },
+  proofs: { about: 'what the tests of real commits prove', command: tsx('bench/proofs.ts'), skipsBuild: true },
   runs: { about: 'the time from run to its first task', command: tsx('bench/runs.ts') },
   scaling: {
     about: 'commands per second by engine and number of instances',
