@@ -7,7 +7,7 @@ import type { DetectedStep } from './ecosystem.ts';
 import { commandsOf, scriptsCalledBy } from './node-scripts.ts';
 import { readPackage } from './node-workspace.ts';
 import type { GitTree } from './tree.ts';
-import { listCiCommands } from './workflows.ts';
+import { listCiSteps } from './workflows.ts';
 
 /** Scripts of a package that usually lint it, check its format or check its types. */
 const SCRIPTS = /^(?:lint|eslint|(?:format|fmt|prettier)[:-]check|check[:-](?:format|types)|type-?check|types|tsc)$/;
@@ -66,9 +66,12 @@ export async function compareWithCi(
   tree: GitTree,
   { format, projects }: { format(step: DetectedStep): string; readonly projects: readonly Project[] },
 ): Promise<CiChecks | undefined> {
-  const commands = await listCiCommands(tree);
+  const steps = await listCiSteps(tree);
+  const commands = steps.flatMap(({ isCheck, text }) => (isCheck ? text : []));
+  // A script of a package may call a linter whatever its own name is.
+  const scripts = steps.flatMap(({ text }) => (/^(?:npm|pnpm|yarn|bun) /.test(text) ? text : []));
   const matches: Match[] = [];
-  for (const project of commands.length === 0 ? [] : projects) {
+  for (const project of steps.length === 0 ? [] : projects) {
     const { directory, command: tests } = project.test;
     const python = /^.*?python\S*/.exec(tests)?.[0] ?? 'python';
     for (const [pattern, command] of (project.language && TOOLS[project.language]) || []) {
@@ -76,7 +79,7 @@ export async function compareWithCi(
       if (covered.length > 0)
         matches.push({ covered, step: { directory, command: command.replace('PYTHON', () => python) } });
     }
-    if (project.language === 'JavaScript') matches.push(...(await matchScripts(tree, project.test, commands)));
+    if (project.language === 'JavaScript') matches.push(...(await matchScripts(tree, project.test, scripts)));
   }
   const covered = new Set(matches.flatMap((match) => match.covered));
   const checks = [...new Set(matches.flatMap(({ step }) => (step === undefined ? [] : format(step))))];

@@ -501,6 +501,37 @@ test.each<{ why: string; files: Files; checks?: readonly string[]; others?: read
     others: ['npm run lint', 'npm run test:e2e', './check.sh'],
   },
   {
+    why: 'has lines and actions that check nothing',
+    files: {
+      ...NPM,
+      ...workflow([
+        { uses: 'actions/checkout@v7' },
+        { uses: 'dtolnay/rust-toolchain@clippy' },
+        { uses: 'docker/build-push-action@v6' },
+        { uses: 'dorny/test-reporter@v2' },
+        'date; node --version; npx tsc --version; pnpm add -D eslint; go clean -testcache; npx pkg@latest',
+        'if test -d coverage\nthen\n  find test -name "*.tmp" -delete\nfi',
+        'case $TARGET in\n  lint-unit) unset CHECK ;;\nesac',
+        'sed -i "s/a;b/lint/" tests/*.tsx && bash scripts/create-archive.sh && ci/install-linters',
+        'cat >notes <<END\nnpm run lint\nEND\necho "done; npm run check"',
+        'Get-ChildItem | ForEach-Object { if ($_.Length -gt 0) { $_ } }',
+        'npm test',
+      ]),
+    },
+  },
+  {
+    why: 'has checks among such lines',
+    files: {
+      ...NPM,
+      ...workflow([
+        'case $TARGET in\n  unit) CPU=4 ./scripts/test.sh -p=2 ;;\nesac',
+        'for d in a b; do\n  make -C $d \\\n    verify | tee log\ndone',
+        'git ls-files "*.sh" | xargs shellcheck',
+      ]),
+    },
+    others: ['./scripts/test.sh -p=2', 'make -C $d verify', 'xargs shellcheck'],
+  },
+  {
     why: 'lints only for a release',
     files: { ...withScripts({ lint: 'eslint .' }), ...workflow(['npm run lint'], { push: { tags: ['v*'] } }) },
   },
