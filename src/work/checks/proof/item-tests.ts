@@ -29,6 +29,7 @@ export async function readItemTests(checkout: Worktree, { commits, head, objects
     ids.flatMap((id) => id ?? []),
   );
   const tests = new Map<string, ChangedTest>();
+  const shared: string[] = [];
   for (const [path, { from, to }] of sources) {
     const declared = (id: string | undefined) => listDeclaredTests(path, texts.get(id));
     const before = declared(objectOf(from));
@@ -36,16 +37,10 @@ export async function readItemTests(checkout: Worktree, { commits, head, objects
     const changed = new Set(
       declared(objectOf(to)).flatMap((test) => (unchanged.has(contentOf(test)) ? [] : test.name)),
     );
-    const carried = new Set(
-      listDeclaredTests(
-        path,
-        carriedText(
-          path,
-          [from, to].map((one) => texts.get(objectOf(one))),
-        ),
-      ).map(contentOf),
-    );
+    const [old, own] = [texts.get(objectOf(from)), texts.get(objectOf(to))];
+    const carried = new Set(listDeclaredTests(path, carriedText(path, [old, own])).map(contentOf));
     const isLeft = declared(objectOf(to)).some((test) => changed.has(test.name) && !carried.has(contentOf(test)));
+    if (isTestFile(path) && old !== undefined && sharedCodeOf(path, old) !== sharedCodeOf(path, own)) shared.push(path);
     for (const { name, skips } of declared(final.get(path)).filter((test) => changed.has(test.name))) {
       const key = `${path}\0${name}`;
       const isDoubtful = from === undefined || skips.length > 0;
@@ -60,6 +55,7 @@ export async function readItemTests(checkout: Worktree, { commits, head, objects
   return {
     commits,
     files: paths,
+    shared,
     tests: [...tests.values()],
     texts: paths.flatMap((path) => texts.get(final.get(path)) ?? []),
   };
@@ -74,7 +70,6 @@ function carriedText(path: string, [before, after]: readonly (string | undefined
 /** The tests of a file. A call within a test that looks like a declaration, such as of a helper `test`, is a part of that test. */
 function listDeclaredTests(path: string, source: string | undefined): readonly TestCase[] {
   const lines = source?.split('\n') ?? [];
-  const indentOf = (line = ''): number => line.search(/\S/);
   const tests: TestCase[] = [];
   /** The index of the first line after the latest test that is no subtest. */
   let end = 0;
@@ -86,12 +81,28 @@ function listDeclaredTests(path: string, source: string | undefined): readonly T
       continue;
     }
     tests.push(test);
-    if (isNested) continue;
-    end = test.line;
-    while (end < lines.length && (indentOf(lines[end]) === -1 || indentOf(lines[end]) > indentOf(declaration)))
-      end += 1;
+    if (!isNested) end = findEnd(lines, test);
   }
   return tests;
+}
+
+/** The index of the first line after a test, which is not indented further than its declaration. */
+function findEnd(lines: readonly string[], { line }: TestCase): number {
+  const indentOf = (at: number): number => lines[at]?.search(/\S/) ?? -1;
+  let end = line;
+  while (end < lines.length && (indentOf(end) === -1 || indentOf(end) > indentOf(line - 1))) end += 1;
+  return end;
+}
+
+/** Matches a line that changes no other test: an import, a comment, an annotation, the start of a suite, or only brackets. */
+const INERT_LINE = /^\s*(?:(?:import|from|use|describe|class)\b|\/[/*]|[*#@]|\W*$)|\brequire\(/;
+
+/** The lines of a file that any of its tests may use, such as tables, hooks and helpers. */
+function sharedCodeOf(path: string, source = ''): string {
+  const lines = source.split('\n');
+  const outside = [...lines];
+  for (const test of listDeclaredTests(path, source)) outside.fill('', test.line - 1, findEnd(lines, test));
+  return outside.filter((line) => !INERT_LINE.test(line)).join('\n');
 }
 
 /** Rust keeps tests inside the source. */

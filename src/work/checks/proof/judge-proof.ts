@@ -19,6 +19,8 @@ export interface ChangedTest extends DeclaredTest {
 export interface ItemTests {
   readonly commits: readonly string[];
   readonly files: readonly string[];
+  /** The files in which it has changed code outside the tests, such as a table or a hook. */
+  readonly shared: readonly string[];
   /** The contents of `files` in the result, without the largest. */
   readonly texts: readonly string[];
   readonly tests: readonly ChangedTest[];
@@ -102,16 +104,18 @@ class Comparison {
     // A file may fail to load because of a helper that it imports.
     const helpers = items.filter((item) => listSupportFiles(item).some(isHelper)).map(changeOf);
     for (const item of items) {
-      const tests = item.tests.flatMap((test) =>
-        this.#without
-          .casesOf(test)
-          .filter(isFailed)
-          .map((one): Claim => [one, test.name]),
-      );
-      const files = item.files.flatMap((path) => this.#without.failuresOfFile(path).map((one): Claim => [one, path]));
-      this.#claims.set(item, [...tests, ...files]);
-      for (const [failure] of files) this.#owners.getOrInsert(failure, new Set(helpers));
-      for (const [failure] of [...tests, ...files]) this.#owners.getOrInsert(failure, new Set()).add(changeOf(item));
+      const claims: Claim[] = [];
+      const claim = (failure: RunCase, name: string, others: readonly string[]): void => {
+        claims.push([failure, name]);
+        this.#owners.set(failure, new Set([...(this.#owners.get(failure) ?? []), changeOf(item), ...others]));
+      };
+      for (const test of item.tests) {
+        const sharers = items.filter(({ shared }) => shared.includes(test.path)).map(changeOf);
+        for (const failure of this.#without.casesOf(test).filter(isFailed)) claim(failure, test.name, sharers);
+      }
+      for (const path of item.files)
+        for (const failure of this.#without.failuresOfFile(path)) claim(failure, path, helpers);
+      this.#claims.set(item, claims);
     }
     const old = new Set(this.#result.failures.map(titleOf));
     this.#unclaimed = this.#without.failures.filter((one) => !this.#owners.has(one) && !old.has(titleOf(one)));
@@ -136,10 +140,10 @@ class Comparison {
   /** Whether every failure has been read, and each is another item's or in another file. */
   isClearOf(item: ItemTests): boolean {
     const { without } = this.#runs;
+    const isSuspect = this.#owners.values().some((owners) => owners.has(changeOf(item)));
     const isElsewhere = ({ file }: RunCase): boolean =>
       file !== undefined && !item.files.some((path) => posix.basename(path) === file);
-    if (!isFullyRead(without) || !this.#unclaimed.every(isElsewhere) || this.#claims.get(item)?.length !== 0)
-      return false;
+    if (!isFullyRead(without) || !this.#unclaimed.every(isElsewhere) || isSuspect) return false;
     // Any test may read a changed fixture.
     return without.hasPassed || listSupportFiles(item).length === 0;
   }

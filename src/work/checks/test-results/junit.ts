@@ -8,6 +8,8 @@ import { SEPARATOR, Tally, type TestRun, type TestStatus } from './results.ts';
 /** The default of 64 KiB rejects a long failure message, which runners put in an attribute. */
 const MAX_TOKEN_CHARS = 16 * 1024 * 1024;
 const MAX_DEPTH = 100;
+/** A reference to a control character or a lone surrogate. XML forbids it, but mocha writes it for the text of a failure. */
+const FORBIDDEN_REFERENCE = /&#x(?:[0-8BCEF]|1[\dA-F]|D[89A-F][\dA-F]{2}|FFF[EF]);/g;
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 
@@ -24,6 +26,8 @@ export class JunitReader {
   readonly #open: { readonly tag: string; readonly suite: string | undefined }[] = [];
   #test: { readonly attributes: Attributes; status: TestStatus } | undefined;
   #hasRoot = false;
+  /** The start of a reference that the last part has ended with. */
+  #pending = '';
 
   constructor(checkout: Checkout) {
     this.#checkout = checkout;
@@ -38,7 +42,9 @@ export class JunitReader {
    * @throws SyntaxError with the line and the cause.
    */
   write(text: string): void {
-    this.#parser.write(text);
+    const all = this.#pending + text;
+    this.#pending = /&[#\w]*$/.exec(all.slice(-'&#xFFFF'.length))?.[0] ?? '';
+    this.#parser.write(all.slice(0, all.length - this.#pending.length).replaceAll(FORBIDDEN_REFERENCE, '\uFFFD'));
   }
 
   /**
@@ -48,7 +54,7 @@ export class JunitReader {
    */
   end(): TestRun {
     if (!this.#hasRoot) this.#fail('no <testsuites> or <testsuite> element');
-    this.#parser.close();
+    this.#parser.write(this.#pending).close();
     return this.#tally;
   }
 

@@ -70,13 +70,14 @@ test.each([
   },
 );
 
-test('a new test that never ends on the base does not hold up the verdict', async () => {
-  const criteria = [{ id: 'hang', text: 'It ends.', coveredBy: ['hang'], item: {} }];
+test('a new test that never ends on the base holds up neither the verdict nor the proof of another item', async () => {
+  const criteria = ['hang', 'fixed'].map((id) => ({ id, text: id, coveredBy: [id], item: {} }));
   const run = await mergedRun({
     ...{ executors: ['exec: agent'], tasks: {}, goal: { criteria, assumptions: [], tester: {} } },
     verify: `'${process.execPath}' --test *.test.js`,
     before: (repository) =>
       void repository.commit({
+        'fixed.json': 'false',
         'hang.js': 'setInterval(() => {}, 1000);\n',
         'old.json': '1',
         'old.test.js': testOf('old'),
@@ -86,10 +87,18 @@ test('a new test that never ends on the base does not hold up the verdict', asyn
     write(cwd, { 'hang.js': '', 'hang.test.js': "require('node:test')('ends', () => require('./hang.js'));\n" });
     return 'DONE';
   });
+  await run.work({ id: 'fixed', prompt: 'Fix.', worktree: run.worktree() }, ({ cwd }) => {
+    write(cwd, WORK.fixed);
+    return 'DONE';
+  });
   await run.work(
     { id: 'check', prompt: 'Check.', role: { name: 'tester' }, sandbox: 'off', worktree: run.worktree() },
-    () => ({ structured: { criteria: [{ id: 'hang', status: 'met', evidence: 'Ran it.' }] } }),
+    () => ({ structured: { criteria: criteria.map(({ id }) => ({ id, status: 'met', evidence: 'Ran it.' })) } }),
   );
   const { goal } = await run.store.run();
-  expect([goal.status, goal.items[0].tests.outcome]).toEqual(['met', 'inconclusive']);
+  expect([goal.status, ...goal.items.map(({ tests }) => tests.outcome)]).toEqual([
+    'met',
+    'inconclusive',
+    'fail-without',
+  ]);
 });

@@ -61,3 +61,24 @@ test('a helper that is called "test" is a part of the test that calls it, and a 
   });
   expect(tests.map(({ name }) => name)).toEqual(['outer', 'looped', 'child']);
 });
+
+test('Rust tests outside a module are left out of the base, and a table is shared code, unlike an import', async () => {
+  const repository = await startedRun({
+    'a.rs': OLD,
+    'b.rs': crate('', OLD),
+    'a.test.js': suite(),
+    'b.test.js': suite(),
+  });
+  const files = {
+    'a.rs': OLD + NEW,
+    'b.rs': crate('', OLD + NEW),
+    'c.rs': crate('', NEW),
+    'a.test.js': `import a from 'a';\n${suite()}`,
+    'b.test.js': `const rows = [1];\n${suite()}`,
+  };
+  const head = commitOn(repository, repository.git('rev-parse', 'HEAD'), files);
+  const order = { commits: [head], head, objects: new Objects(repository.place, undefined) };
+  const { shared, tests } = await readItemTests(await checkoutOf(repository.place), order);
+  expect(shared).toEqual(['b.test.js']);
+  expect(tests.map(({ isLeft, path }) => `${path} ${isLeft}`)).toEqual(['a.rs true', 'b.rs false', 'c.rs true']);
+});

@@ -16,7 +16,7 @@ function runOf({ failed = [], passed = [], skipped = [], unnamed = 0, unread = 0
   };
 }
 
-/** The tests of an item, each as `PATH: NAME`. A path alone is a fixture. */
+/** The tests of an item, each as `PATH: NAME`. A path alone is a fixture, and `: shared` marks changed code outside tests. */
 function itemOf(entries: readonly string[], commit: string) {
   const pairs = entries.map((entry) => entry.split(': '));
   const tests = pairs.flatMap(([path, name]) =>
@@ -24,6 +24,7 @@ function itemOf(entries: readonly string[], commit: string) {
   );
   return {
     commits: [commit],
+    shared: pairs.flatMap(([path, , mark]) => (mark === 'shared' ? path : [])),
     files: [...new Set(pairs.map(([path]) => path))],
     tests,
     texts: ["it('reads the table')"],
@@ -216,6 +217,11 @@ test.each([
     why: 'a subtest is named after the fixture of the only item',
     ...{ items: [['testdata/empty.txt']], result: BOTH, without: { failed: ['m > TestFiles/empty.txt'] } },
     outcomes: 'fail-without',
+  },
+  {
+    why: 'one item has changed a table that the test of another may read',
+    ...{ items: [[A], [`${B}: shared`]], result: BOTH, without: { failed: ['cart > adds'], passed: ['cart > sorts'] } },
+    outcomes: 'inconclusive inconclusive',
   },
   {
     why: 'the helper of another item may keep a file from loading',

@@ -115,6 +115,32 @@ test.each([
   ['an unknown runner after one without tests', 'No tests found, exiting with code 0\n  3 tests passed'],
 ])('%s is judged by its exit code', (_, output) => expect(resultsOf(output)).toBeUndefined());
 
+test.each([
+  {
+    why: "vitest's summary overtakes its list of failures",
+    output: ' FAIL  a.js > one\n Test Files  1 failed (1)\n      Tests  2 failed (2)\n FAIL  a.js > two\n',
+    failed: ['a.js > one', 'a.js > two'],
+  },
+  {
+    why: 'pytest lists a test whose subtest fails as passed',
+    output: [
+      '=== test session starts ===',
+      't.py::T::test_many PASSED [100%]',
+      'SUBFAILED[m] (n=10) t.py::T::test_many - AssertionError',
+      'SUBFAILED(n=11) t.py::T::test_many - AssertionError',
+      '=== 2 failed, 1 passed in 0.10s ===',
+    ].join('\n'),
+    failed: ['t.py::T::test_many', 't.py::T::test_many'],
+  },
+  {
+    why: 'cargo is quiet',
+    output: '\nrunning 1 test\ntests::adds --- FAILED\n\ntest result: FAILED. 0 passed; 1 failed; 0 ignored\n',
+    failed: ['tests::adds'],
+  },
+])('every failure is named if $why', ({ failed, output }) => {
+  expect(resultsOf(output)).toMatchObject({ counts: { failed: failed.length }, names: { failed } });
+});
+
 test('tests beyond the limit of names are counted', () => {
   const points = Array.from({ length: 100_001 }, (_, index) => `ok ${index + 1}\n`).join('');
   const results = resultsOf(`1..100001\n${points}`, 65_536);

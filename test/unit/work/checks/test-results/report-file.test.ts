@@ -38,6 +38,25 @@ test('a failure message may be long, and output may look like a test', async () 
   expect(run.tests).toEqual([{ status: 'failed', name: 'a' }]);
 });
 
+test('a failure may have the references that mocha writes for colours and broken text, also across chunks', async () => {
+  const failure = `<failure>${'&#x1B;&#xD83D;x'.repeat(10_000)}</failure>`;
+  const run = await read(`<testsuite><testcase name="a">${failure}</testcase></testsuite>`);
+  expect(run.tests).toEqual([{ status: 'failed', name: 'a' }]);
+});
+
+test('the report of jest lists a file that does not load as a failure', async () => {
+  const assertionResults = ['passed', 'pending'].map((status) => ({ ancestorTitles: ['cart'], status, title: status }));
+  const testResults = [
+    { name: '/checkout/a.test.js', status: 'passed', assertionResults },
+    { name: '/checkout/b.test.js', status: 'failed', assertionResults: [] },
+  ];
+  expect((await read(JSON.stringify({ numFailedTestSuites: 1, testResults }))).tests).toEqual([
+    { status: 'passed', name: 'a.test.js > cart > passed' },
+    { status: 'skipped', name: 'a.test.js > cart > pending' },
+    { status: 'failed', name: 'b.test.js' },
+  ]);
+});
+
 test.each([
   ['\n', 'the file is empty'],
   ['{"tests": 3}', 'neither JUnit XML nor TAP'],
