@@ -25,13 +25,14 @@ interface Rule {
   readonly copy?: string | undefined;
 }
 
-/**
- * A script that turns off the compiler daemons which all checkouts share, and executes its arguments. A daemon keeps the
- * sandbox in which it was started, so it could not write to the next checkout, and the user's own daemon has none.
- */
-const WITHOUT_SHARED_DAEMONS = [
+/** The script that adapts tools to the sandbox, and then executes its arguments. */
+const START_SCRIPT = [
+  // Compiler daemons are not shared. A daemon keeps the sandbox in which it was started, so it could not write to the next
+  // checkout, and the user's own daemon has none.
   'export GRADLE_OPTS="$GRADLE_OPTS -Dorg.gradle.daemon=false -Dorg.gradle.project.kotlin.compiler.execution.strategy=in-process"',
   'export MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false SCCACHE_SERVER_UDS="/tmp/raft-sccache-$$" SCCACHE_IDLE_TIMEOUT=60',
+  // nyc writes its wrapper of `node` to the home directory, under a new name each time, so no entry of `sandboxPaths` can allow it.
+  `export SPAWN_WRAP_SHIM_ROOT="\${TMPDIR:-/tmp}"`,
   'exec "$@"',
 ].join('; ');
 
@@ -73,7 +74,7 @@ export function fileSandboxPrefix(
   const rules = withUnlistable(rulesOf(policy, copies), policy);
   const masks = policy.masks?.filter(({ path }) => !policy.steps?.writable.includes(path)) ?? [];
   const prefix = maskPrefix(masks, environment, [program, ...argumentsFor(rules)]);
-  return [...prefix, '/bin/sh', '-c', WITHOUT_SHARED_DAEMONS, 'sh'];
+  return [...prefix, '/bin/sh', '-c', START_SCRIPT, 'sh'];
 }
 
 /**

@@ -45,6 +45,11 @@ test.each([
   { why: 'the directory of later worktrees', script: 'mkdir ../three', passes: false },
   { why: 'its own worktree and index', script: 'touch new; git rm -q README.md', passes: true },
   { why: 'the cache of any tool', script: 'mkdir ~/.cache/tool', passes: true },
+  {
+    why: "the place of nyc's wrapper",
+    script: 'set -u; rmdir "$(mktemp -d "$SPAWN_WRAP_SHIM_ROOT/.wrap-XXXXXX")"',
+    passes: true,
+  },
   { why: 'another directory', script: 'touch $TOP/other /dev/null', passes: true },
 ])('writing to $why passes: $passes', async ({ passes, script }) => {
   expect(await makeSteps().run(script)).toMatchObject({ passes });
