@@ -157,8 +157,18 @@ function groupSection(group: Group, commands: readonly Command[], described: Des
   const rows = options.map((option) => rowOf(option, command));
   const source = { link: `[${group.name}](${anchorOf(group.name)})`, options };
   for (const row of rows) described.options.set(row.join(), source);
-  const scope = group === COMMON ? 'Every command without subcommands takes these, unless it says otherwise.' : '';
-  return [`### ${capitalized(group.name)}`, scope, list(rows)];
+  return [`### ${capitalized(group.name)}`, list(rows), ...(group === COMMON ? commonScope(commands) : [])];
+}
+
+/** The blocks that say which commands lack which of the common options. */
+function commonScope(commands: readonly Command[]): readonly string[] {
+  const byLack = Map.groupBy(
+    commands.filter((command) => command.commands.length === 0),
+    (command) => missingFrom(command, COMMON.flags.split(' ')).map(code).join(', '),
+  );
+  byLack.delete('');
+  const rows = [...byLack].map(([flags, lacking]) => [lacking.map(linkTo).join(', '), flags]);
+  return ['Every command without subcommands takes these, except:', table(['commands', 'do not take'], rows)];
 }
 
 function section(command: Command, described: Described): readonly string[] {
@@ -168,7 +178,7 @@ function section(command: Command, described: Described): readonly string[] {
   const args = argumentRows(command).filter((row) => !described.arguments.has(row.join()));
   return [
     `${command.parent?.parent ? '###' : '##'} ${pathOf(command)}`,
-    code(synopsis.join(' ').trim()),
+    command.registeredArguments.length === 0 ? '' : code(synopsis.join(' ')),
     `${fromHelp(capitalized(command.description()))}.`,
     ...notes,
     [list(args), ...optionItems(command, described.options)].filter((items) => items !== '').join('\n'),
@@ -187,8 +197,6 @@ function optionItems(command: Command, sources: Described['options']): readonly 
     else references.push(`- ${reference}`);
   }
   for (const row of rows) if (!sources.has(row.join())) sources.set(row.join(), own);
-  const lacking = missingFrom(command, implied);
-  if (lacking.length > 0) references.push(`- does not take ${lacking.map(code).join(', ')}`);
   return [list(rows), ...references];
 }
 
