@@ -3,13 +3,14 @@
 import { join } from 'node:path';
 import { rm } from '#base/shell/files.ts';
 import type { Worktree } from '../git/place.ts';
-import type { Step } from '../worktree/steps/step.ts';
+import type { Step, StepResult } from '../worktree/steps/step.ts';
 import { Checkout } from './test-results/checkout.ts';
 import { FailedFileReader } from './test-results/failed-files.ts';
 import { readReportFile } from './test-results/report-file.ts';
 import { withReportRequest } from './test-results/report-request.ts';
 import { type TestResults, Totals, totalOf } from './test-results/results.ts';
-import type { VerifyResult } from './verify.ts';
+
+type TestedResult = StepResult & { readonly tests?: TestResults };
 
 /** The report that the runner is asked for. It is in the checkout, because a sandbox has its own temporary directory. */
 const REPORT = '.raft-manager-test-report';
@@ -21,8 +22,8 @@ const REPORT = '.raft-manager-test-report';
 export async function runDetailed(
   worktree: Worktree,
   step: Step,
-  run: (step: Step) => Promise<VerifyResult>,
-): Promise<VerifyResult> {
+  run: (step: Step) => Promise<TestedResult>,
+): Promise<TestedResult> {
   const [checkout, file] = [new Checkout(worktree.path, step.directory), join(worktree.path, REPORT)];
   const command = step.report === undefined ? withReportRequest(step.command, { checkout, file }) : step.command;
   const reader = new FailedFileReader(checkout);

@@ -11,7 +11,7 @@ import type { UnrunTest } from '#prompts/tester.ts';
 import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
 import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
 import { findUnrunTests, type ItemTests, judgeProofs, type ProofRun } from '../../checks/proof/judge-proof.ts';
-import { type CommitRange, narrowProofs } from '../../checks/proof/narrow-proofs.ts';
+import { narrowProofs, type ProofRange } from '../../checks/proof/narrow-proofs.ts';
 import { lastVerifyTime } from '../../checks/verify-time.ts';
 import { Objects } from '../../git/objects.ts';
 import type { Worktree } from '../../git/place.ts';
@@ -79,7 +79,7 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
   const prove: ProofTrial['prove'] = async (signal, hasTime = () => false) => {
     const usualMs = await lastVerifyTime(checkout.place, task.worktree);
     const limit = present({ verifyTimeoutMs: usualMs && usualMs * BASE_LIMIT.factor + BASE_LIMIT.extraMs });
-    const judge = async ({ backlog: within, ...range }: CommitRange) => {
+    const judge = async ({ backlog: within, ...range }: ProofRange) => {
       const tree = result && (await writeBaseWithTests(checkout, range).catch(ifSwarmError));
       const commit = tree && (await commitTree(checkout, tree, range.head));
       const without = commit

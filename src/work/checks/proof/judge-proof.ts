@@ -1,6 +1,7 @@
 /** Decides from two runs of `verify` whether the tests of each item prove its change. */
 
 import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { TestProof } from '#domain/item/item.ts';
 import { testFileKind } from '../../worktree/files/test-files.ts';
 import { type TestResults, totalOf } from '../test-results/results.ts';
@@ -19,7 +20,7 @@ export interface ChangedTest extends DeclaredTest {
 export interface ItemTests {
   readonly commits: readonly string[];
   readonly files: readonly string[];
-  /** The files in which it has changed code outside the tests, such as a table or a hook. */
+  /** The files in which it has changed code that any test may run, such as a hook. */
   readonly shared: readonly string[];
   /** The contents of `files` in the result, without the largest. */
   readonly texts: readonly string[];
@@ -27,14 +28,14 @@ export interface ItemTests {
 }
 
 /** The tests of items, by their ids. */
-export type Backlog = ReadonlyMap<string, ItemTests>;
+export type BacklogTests = ReadonlyMap<string, ItemTests>;
 
 /** The tests that `verify` has not run on the result: `certain` ones, and `possible` ones if names cannot tell. */
 export type UnrunTests = Readonly<Record<'certain' | 'possible', ReadonlySet<ChangedTest>>>;
 
 /** Finds the tests of `backlog` that are missing from the `result`. The counts of the `base`, if known, stand in for names. */
 export function findUnrunTests(
-  backlog: Backlog,
+  backlog: BacklogTests,
   { base, result }: { readonly base: TestResults | undefined; readonly result: TestResults },
 ): UnrunTests {
   const index = new RunIndex(result);
@@ -65,7 +66,7 @@ interface Runs {
 }
 
 /** The proof of each item of `backlog`, by its id. The backlog has all items whose tests `without` has added to its source. */
-export function judgeProofs(backlog: Backlog, { result, unrun, without }: Runs): ReadonlyMap<string, TestProof> {
+export function judgeProofs(backlog: BacklogTests, { result, unrun, without }: Runs): ReadonlyMap<string, TestProof> {
   const comparison = result && without && new Comparison([...backlog.values()], { result, without });
   const judge = (item: ItemTests): TestProof => {
     const missing = item.tests.filter((test) => unrun?.certain.has(test));
@@ -76,8 +77,10 @@ export function judgeProofs(backlog: Backlog, { result, unrun, without }: Runs):
     const names = comparison?.listOwnFailures(item) ?? [];
     if (names.length > 0) return { outcome: 'fail-without', names };
     const hasPassed = (test: ChangedTest): boolean =>
-      comparison?.hasPassed(test, unrun?.possible.has(test) ? 'by name' : 'also by count') === true;
-    return as(comparison?.isClearOf(item) && ran.every(hasPassed) ? 'pass-without' : 'inconclusive');
+      comparison?.hasPassed(test, unrun?.possible.has(test) ? 'name' : 'name-or-count') === true;
+    // If the whole suite has passed, a test without a result is one that `verify` does not collect.
+    const isRestUnrun = comparison?.hasWholeSuitePassed && ran.some(hasPassed) && !ran.some(({ isLeft }) => isLeft);
+    return as(comparison?.isClearOf(item) && (isRestUnrun || ran.every(hasPassed)) ? 'pass-without' : 'inconclusive');
   };
   return new Map([...backlog].map(([id, item]) => [id, judge(item)]));
 }
@@ -122,6 +125,14 @@ class Comparison {
     this.#isAlone = new Set(items.filter(({ files }) => files.length > 0).map(changeOf)).size === 1;
   }
 
+  /** Whether the older source passes exactly as many tests as the result, and fails none. */
+  get hasWholeSuitePassed(): boolean {
+    const { result, without } = this.#runs;
+    return (
+      without.hasPassed && result.counts.packages === undefined && isDeepStrictEqual(without.counts, result.counts)
+    );
+  }
+
   /** The names of the item's tests and files that fail only without the change, and that no other item has changed. */
   listOwnFailures(item: ItemTests): readonly string[] {
     const { result } = this.#runs;
@@ -134,7 +145,7 @@ class Comparison {
     const own = claims.flatMap(([failure, name]) => (this.#owners.get(failure)?.size === 1 ? name : []));
     // A changed table, snapshot or helper fails tests whose own text is unchanged. Other failures may be flaky tests.
     const indirect = this.#isAlone && result.hasPassed ? this.#unclaimed.filter((one) => mentions(item, one)) : [];
-    return [...new Set(own.length > 0 ? own : indirect.map(titleOf))].filter((name) => !failsAnyway(name));
+    return [...new Set(own.length > 0 ? own : indirect.map(({ name }) => name))].filter((name) => !failsAnyway(name));
   }
 
   /** Whether every failure has been read, and each is another item's or in another file. */
@@ -149,7 +160,7 @@ class Comparison {
   }
 
   /** Whether a test that is not named as failed has run and passed on the older source. */
-  hasPassed(test: ChangedTest, evidence: 'by name' | 'also by count'): boolean {
+  hasPassed(test: ChangedTest, basis: 'name' | 'name-or-count'): boolean {
     const { result, without } = this.#runs;
     const [here, there] = [this.#without, this.#result].map((index) => index.casesOf(test));
     const [passed = 0, expected = 0] = [here, there].map(
@@ -158,7 +169,7 @@ class Comparison {
     if (test.isLeft) return false;
     // A runner may stop at its first failure, after it has passed another test of the same name.
     if (passed > 0) return without.hasPassed || passed >= expected;
-    if (evidence === 'by name' || here?.length !== 0) return false;
+    if (basis === 'name' || here?.length !== 0) return false;
     if (hasLiteralTitle(test) ? namesAllTests(without) : !without.hasPassed) return false;
     if (without.counts.skipped > result.counts.skipped) return false;
     // A Go package that fails may have crashed before the test.

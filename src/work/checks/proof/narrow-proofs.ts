@@ -8,18 +8,18 @@
 
 import type { TestProof } from '#domain/item/item.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import type { Backlog } from './judge-proof.ts';
+import type { BacklogTests } from './judge-proof.ts';
 
 /** The commits after `base` up to `head`, and the items that have one of them. */
-export interface CommitRange {
+export interface ProofRange {
   readonly base: string;
   readonly head: string;
-  readonly backlog: Backlog;
+  readonly backlog: BacklogTests;
 }
 
-interface Narrowing extends CommitRange {
+interface Narrowing extends ProofRange {
   /** Runs the tests of a range on the source of its base, and judges its items. */
-  judge(range: CommitRange): Promise<ReadonlyMap<string, TestProof>>;
+  judge(range: ProofRange): Promise<ReadonlyMap<string, TestProof>>;
   /** Whether another run may start. */
   mayContinue(): boolean;
 }

@@ -62,7 +62,7 @@ test('a helper that is called "test" is a part of the test that calls it, and a 
   expect(tests.map(({ name }) => name)).toEqual(['outer', 'looped', 'child']);
 });
 
-test('Rust tests outside a module are left out of the base, and a table is shared code, unlike an import', async () => {
+test('Rust tests outside a module are left out of the base, and a hook is shared code, unlike an import', async () => {
   const repository = await startedRun({
     'a.rs': OLD,
     'b.rs': crate('', OLD),
@@ -74,7 +74,7 @@ test('Rust tests outside a module are left out of the base, and a table is share
     'b.rs': crate('', OLD + NEW),
     'c.rs': crate('', NEW),
     'a.test.js': `import a from 'a';\n${suite()}`,
-    'b.test.js': `const rows = [1];\n${suite()}`,
+    'b.test.js': `beforeEach(reset);\n${suite()}`,
   };
   const head = commitOn(repository, repository.git('rev-parse', 'HEAD'), files);
   const order = { commits: [head], head, objects: new Objects(repository.place, undefined) };

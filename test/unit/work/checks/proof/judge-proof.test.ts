@@ -219,9 +219,14 @@ test.each([
     outcomes: 'fail-without',
   },
   {
-    why: 'one item has changed a table that the test of another may read',
+    why: 'one item has changed a hook that the test of another may run',
     ...{ items: [[A], [`${B}: shared`]], result: BOTH, without: { failed: ['cart > adds'], passed: ['cart > sorts'] } },
     outcomes: 'inconclusive inconclusive',
+  },
+  {
+    why: 'the whole suite passes, and one of two files is not collected',
+    ...{ items: [[A, 't/a.test-d.ts: types']], result: { unnamed: 2 }, without: BOTH },
+    outcomes: 'pass-without',
   },
   {
     why: 'the helper of another item may keep a file from loading',
