@@ -44,15 +44,23 @@ const reference = new Reference({ ...commands, cache: resolve(values.cache ?? jo
 /** What the tests of each commit do on the source of its parent. */
 const onParent = new Map<string, Expected | undefined>();
 
+/**
+ * The reference for an answer that contradicts the run on the parent. In a backlog, the product may have tried the tests on
+ * its base, which lacks more commits, and as later commits have left them.
+ */
+async function expectInBacklog(commit: string, range: Record<'base' | 'head', string>): Promise<Expected | undefined> {
+  if (await reference.isRewritten(commit, range)) return undefined;
+  return (await reference.expect(commit, range)) ?? onParent.get(commit);
+}
+
 /** Judges `commits`, oldest first, as the items of one backlog, and prints a line for each. */
 async function judge(commits: readonly string[]): Promise<readonly Verdict[]> {
   const range = { base: await reference.git('rev-parse', `${commits[0]}^`), head: commits.at(-1) ?? '' };
   const verdicts: Verdict[] = [];
   for (const { item, names, outcome } of await askProduct(commits, { ...commands, ...range, repository, root })) {
     if (commits.length === 1) onParent.set(item, await reference.expect(item, range));
-    // The product may try an item's tests on the base of the backlog, which also lacks the commits in between.
     const isDisputed = commits.length > 1 && verdictOf(outcome, onParent.get(item)) === 'wrong';
-    const expected = isDisputed ? await reference.expect(item, range) : onParent.get(item);
+    const expected = isDisputed ? await expectInBacklog(item, range) : onParent.get(item);
     const verdict = verdictOf(outcome, expected);
     const title = await reference.git('log', '--max-count=1', '--format=%h %<(50,trunc)%s', item);
     const answers = `ours ${outcome.padEnd(12)} runner ${(expected ?? '-').padEnd(12)}`;

@@ -42,6 +42,8 @@ export async function askProduct(commits: readonly string[], night: Night): Prom
     environment: process.env,
     swarmRoot: join(root, 'state'),
     variables: () => ({}),
+    // Several repositories may be measured at once.
+    verifyJobs: 4,
   });
   const order = { signal, task, workspace, onOutput: () => undefined };
   // A night has verified its base by then, and the counts of that run stand in for names that a runner leaves out.

@@ -58,12 +58,11 @@ export class Reference {
   /**
    * What the tests of `commit` do on the source of `base`, to which only its own changes of tests are applied.
    *
-   * Undefined if that says nothing about the backlog up to `head`: those changes conflict with `base`, a later commit has
-   * rewritten them, or the tests fail with the commit's own source too, as when they need a helper of another commit.
+   * Undefined if those changes conflict with `base`, or if the tests fail with the commit's own source too, as when they need
+   * a helper of another commit.
    */
-  async expect(commit: string, { base, head }: Record<'base' | 'head', string>): Promise<Expected | undefined> {
+  async expect(commit: string, { base }: { readonly base: string }): Promise<Expected | undefined> {
     const tests = await this.#combine({ source: `${commit}^`, tests: commit });
-    if (!(await this.#keepsLinesOf(tests, head))) return undefined;
     await this.#checkOut(base);
     const isApplied = await this.git('cherry-pick', '--no-commit', tests).then(
       () => true,
@@ -73,6 +72,18 @@ export class Reference {
     const without = await this.#commitIndex();
     if (await this.#passes(without)) return 'pass-without';
     return (await this.#passes(await this.#combine({ source: commit, tests: without }))) ? 'fail-without' : undefined;
+  }
+
+  /** Whether `head` has lost a line that `commit` has added to the tests. */
+  async isRewritten(commit: string, { head }: { readonly head: string }): Promise<boolean> {
+    const tests = await this.#combine({ source: `${commit}^`, tests: commit });
+    for (const path of await this.#changedPaths(`${commit}^`, tests)) {
+      const kept = new Set((await this.#read(head, path))?.split('\n'));
+      const diff = await this.git('diff-tree', '--unified=0', `${commit}^`, tests, '--', path);
+      const added = diff.match(/(?<=^\+)(?!\+\+ ).+/gm) ?? [];
+      if (!added.every((line) => kept.has(line))) return true;
+    }
+    return false;
   }
 
   /** The output of git in the clone. */
@@ -109,29 +120,17 @@ export class Reference {
     return this.#commitIndex();
   }
 
-  /** Whether the files of `head` still have every line that `commit` has added to them. */
-  async #keepsLinesOf(commit: string, head: string): Promise<boolean> {
-    for (const path of await this.#changedPaths(`${commit}^`, commit)) {
-      const kept = new Set((await this.#read(head, path))?.split('\n'));
-      const diff = await this.git('diff-tree', '--unified=0', `${commit}^`, commit, '--', path);
-      const added = diff.match(/(?<=^\+)(?!\+\+ ).+/gm) ?? [];
-      if (!added.every((line) => kept.has(line))) return false;
-    }
-    return true;
-  }
-
   async #passes(commit: string): Promise<boolean> {
     const { cache, repository: cwd, setup = ':', verify } = this.#options;
     const key = JSON.stringify([await this.git('rev-parse', `${commit}^{tree}`), setup, verify]);
     const file = join(cache, createHash('sha256').update(key).digest('hex'));
     if (!existsSync(file)) {
       await this.#checkOut(commit);
-      await execa('bash', ['-c', setup], { cwd, stdin: 'ignore' });
-      const { exitCode } = await execa('timeout', [TIME_LIMIT, 'bash', '-c', verify], {
-        cwd,
-        reject: false,
-        stdio: 'ignore',
-      });
+      // raft-manager sets this variable too. Runners then write no snapshots.
+      const env = { CI: 'true' };
+      await execa('bash', ['-c', setup], { cwd, env, stdin: 'ignore' });
+      const options = { cwd, env, reject: false, stdio: 'ignore' } as const;
+      const { exitCode } = await execa('timeout', [TIME_LIMIT, 'bash', '-c', verify], options);
       await mkdir(cache, { recursive: true });
       await writeFile(file, String(exitCode));
     }
