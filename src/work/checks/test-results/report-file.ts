@@ -58,11 +58,7 @@ function tapReader(checkout: Checkout): ReportReader {
     tally.addAll(run);
   };
   const format = new TapFormat({ checkout, dropsBlankLines: false, emit });
-  let previous = '';
-  const lines = new LineSplitter((line) => {
-    format.read(checkout.relative(line), previous);
-    previous = line;
-  });
+  const lines = new LineSplitter((line) => format.read(checkout.relative(line)));
   return {
     format: 'TAP',
     write: (text) => lines.write(text),

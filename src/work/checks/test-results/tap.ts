@@ -1,14 +1,20 @@
-/** Reads the Test Anything Protocol, as node:test, vitest, mocha, tape and bats write it. https://testanything.org */
+/**
+ * Reads the Test Anything Protocol, as node:test, vitest, mocha, tape and bats write it. https://testanything.org
+ *
+ * tap-parser parses each line, and this file finds where streams begin and end among other output. The library's own reader of
+ * streams expects only one, and keeps all of its tests and comments in memory.
+ */
 
+import { lineType, type ParsedLine, Parser, Result } from 'tap-parser';
 import { type Format, type FormatContext, Outline } from './format.ts';
 import { isFileWithoutTests } from './node-test.ts';
 import { Tally, type TestStatus } from './results.ts';
 
-/** A test point. It must have no tabs, because go test prints "ok", a tab and a package. */
-const POINT = /^( *)(not )?ok(?: (\d+))?(?: -)?(?: ([^\t]*))?$/;
-const PLAN = /^1\.\.(\d+)(?: *#.*)?$/;
-/** The directive after a test's description. A `#` in a description is escaped, but not by every producer. */
-const DIRECTIVE = /(?:^| )# *(?:(skip|todo)|time=)/i;
+/** A `#` that starts no directive. bats and tape do not escape it, and tap-parser would then miss a directive after it. */
+const LITERAL_HASH = /(?<= )#(?! *(?:skip|todo|time=))/gi;
+
+/** `Result` asks a parser for the names of the enclosing suites. This one has none, because `Outline` keeps them. */
+const TOP_LEVEL = new Parser();
 
 interface Point {
   readonly indent: number;
@@ -38,22 +44,18 @@ export class TapFormat implements Format {
     this.#context = context;
   }
 
-  read(line: string, previous: string): boolean {
-    if (this.#readYaml(line, previous)) return true;
+  read(line: string): boolean {
+    if (this.#readYaml(line)) return true;
     this.#addPoint();
     // After a leading plan, subtests of the last test point may follow it.
     if (this.#planned === this.#points && !/^[ }]/.test(line)) this.end();
-    const point = POINT.exec(line);
-    const plan = PLAN.exec(line);
-    const subtest = /^( *)# Subtest: (.*)$/.exec(line);
-    if (point !== null) this.#readPoint(point);
-    else if (plan !== null) this.#readPlan(Number(plan[1]));
-    else if (subtest !== null) this.#outline.open(subtest[1]?.length ?? 0, unescaped(subtest[2] ?? ''));
-    else if (line.startsWith('Bail out!')) this.error ??= `the run was aborted: ${line}`;
-    else if (/^TAP version \d+$/.test(line)) {
-      this.end();
-      this.#hasVersion = true;
-    }
+    const parsed = parseLine(line);
+    if (parsed === null) return false;
+    const [type, match] = parsed;
+    const indent = line.search(/\S/);
+    if (type === 'testPoint') this.#readPoint(match, indent);
+    else if (type === 'subtest') this.#outline.open(indent, match[1]?.replaceAll(/\\([\\#])/g, '$1') ?? '');
+    else if (indent === 0) this.#readStreamLine(parsed);
     return false;
   }
 
@@ -73,9 +75,9 @@ export class TapFormat implements Format {
     this.#isNode = false;
   }
 
-  #readYaml(line: string, previous: string): boolean {
+  #readYaml(line: string): boolean {
     if (this.#yamlEnd === undefined) {
-      if (this.#point === undefined || !/^ +---$/.test(line) || !POINT.test(previous)) return false;
+      if (this.#point === undefined || !/^ +---$/.test(line)) return false;
       this.#yamlEnd = line.replace('---', '...');
       return true;
     }
@@ -87,6 +89,16 @@ export class TapFormat implements Format {
     return isInside;
   }
 
+  /** Reads a line that concerns the whole stream. */
+  #readStreamLine([type, match]: ParsedLine): void {
+    if (type === 'plan' && match[1] === '1') this.#readPlan(Number(match[2]));
+    else if (type === 'bailout') this.error ??= `the run was aborted: ${match[0].trim()}`;
+    else if (type === 'version') {
+      this.end();
+      this.#hasVersion = true;
+    }
+  }
+
   #readPlan(planned: number): void {
     if (this.#planned !== undefined) this.end();
     // Without a header, a plan that does not fit the lines before it starts a new stream.
@@ -95,14 +107,16 @@ export class TapFormat implements Format {
     if (this.#points > 0) this.end();
   }
 
-  #readPoint([, { length: indent } = '', not, number, rest = '']: RegExpExecArray): void {
-    if (indent === 0) this.#count(number);
+  #readPoint(match: RegExpMatchArray, indent: number): void {
+    const { id, name, ok, skip, time, todo } = new Result(match, TOP_LEVEL);
+    if (indent === 0) this.#count(id);
     else if (!this.#hasVersion && this.#planned === undefined) return;
-    const directive = DIRECTIVE.exec(rest);
-    const opensBlock = rest.endsWith(' {') && directive !== null;
-    const title = unescaped(rest.slice(0, directive?.index).trim()) || `test ${number ?? this.#points}`;
-    const outcome = not === undefined ? 'passed' : 'failed';
-    const status = directive?.[1] === undefined ? outcome : 'skipped';
+    const isSkipped = skip !== false || todo !== false;
+    // vitest opens a suite with a brace after a directive. Without one, the brace is the end of a title.
+    const opensBlock = match[0].endsWith(' {\n') && (isSkipped || time !== null);
+    const title = name || `test ${id || this.#points}`;
+    const outcome = ok ? 'passed' : 'failed';
+    const status = isSkipped ? 'skipped' : outcome;
     this.#point = { indent, title, name: this.#outline.nameOf(indent, title), status, isSuite: opensBlock };
     if (opensBlock) this.#outline.open(indent, title);
     else this.#outline.close(indent);
@@ -112,8 +126,8 @@ export class TapFormat implements Format {
    * Counts a test point that is not indented. Text before a stream may look like a test point, so number 1 starts a new
    * stream unless a header or a plan has started one.
    */
-  #count(number: string | undefined): void {
-    if (number === '1' && this.#points > 0 && !this.#hasVersion && this.#planned === undefined) this.end();
+  #count(number: number): void {
+    if (number === 1 && this.#points > 0 && !this.#hasVersion && this.#planned === undefined) this.end();
     this.#points += 1;
   }
 
@@ -127,6 +141,11 @@ export class TapFormat implements Format {
   }
 }
 
-function unescaped(text: string): string {
-  return text.replaceAll(/\\([\\#])/g, '$1');
+/** The type and the parts of a line of TAP, whatever its indentation. Null for other text. */
+function parseLine(line: string): ParsedLine | null {
+  // go test prints "ok", a tab and a package.
+  if (line.includes('\t')) return null;
+  // The patterns of tap-parser match no line that has one of Unicode's line separators.
+  const text = line.trimStart().replaceAll(/[\u2028\u2029]/g, ' ');
+  return lineType(`${/^(?:not )?ok /.test(text) ? text.replaceAll(LITERAL_HASH, '\\#') : text}\n`);
 }

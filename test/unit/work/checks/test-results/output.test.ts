@@ -141,6 +141,12 @@ test.each([
   expect(resultsOf(output)).toMatchObject({ counts: { failed: failed.length }, names: { failed } });
 });
 
+test('a title in TAP may have an unescaped #, a line separator or a last brace', () => {
+  const output =
+    '1..4 # all\nok 1 issue #12 # skip later\nnot ok 2 a\u2028b\nok 3 - opens {\nok 4 - opens { # time=1ms\n';
+  expect(resultsOf(output)?.names).toEqual({ passed: ['opens', 'opens'], failed: ['a b'], skipped: ['issue #12'] });
+});
+
 test('tests beyond the limit of names are counted', () => {
   const points = Array.from({ length: 100_001 }, (_, index) => `ok ${index + 1}\n`).join('');
   const results = resultsOf(`1..100001\n${points}`, 65_536);
