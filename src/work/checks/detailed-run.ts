@@ -1,5 +1,6 @@
 /** Runs `verify` so that its results tell which tests and which files have failed. */
 
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { rm } from '#base/shell/files.ts';
 import type { Worktree } from '../git/place.ts';
@@ -12,9 +13,6 @@ import { type TestResults, Totals, totalOf } from './test-results/results.ts';
 
 type TestedResult = StepResult & { readonly tests?: TestResults };
 
-/** The report that the runner is asked for. It is in the checkout, because a sandbox has its own temporary directory. */
-const REPORT = '.raft-manager-test-report';
-
 /**
  * Calls `run` with a command that asks its runner for a report, where that is possible. The report replaces the results in the
  * output. Each file that has failed as a whole is added to the names of the failed tests, and to their count.
@@ -24,22 +22,22 @@ export async function runDetailed(
   step: Step,
   run: (step: Step) => Promise<TestedResult>,
 ): Promise<TestedResult> {
-  const [checkout, file] = [new Checkout(worktree.path, step.directory), join(worktree.path, REPORT)];
+  const checkout = new Checkout(worktree.path, step.directory);
+  // The report is in the checkout, because a sandbox has its own temporary directory. No file of the project has this name.
+  const file = join(worktree.path, `.test-report-${randomUUID()}`);
   const command = step.report === undefined ? withReportRequest(step.command, { checkout, file }) : step.command;
   const reader = new FailedFileReader(checkout);
   const onOutput = (text: string): void => {
     reader.write(text);
     step.onOutput?.(text);
   };
-  const remove = () => rm(file, { force: true, recursive: true });
   try {
-    await remove();
     const result = await run({ ...step, command, onOutput });
     const tests = (command === step.command ? undefined : await readReport(file, checkout)) ?? result.tests;
     const files = result.kind === 'passed' ? [] : reader.end(tests === undefined ? 0 : totalOf(tests.counts));
     return tests === undefined && files.length === 0 ? result : { ...result, tests: withFailedFiles(tests, files) };
   } finally {
-    await remove();
+    await rm(file, { force: true, recursive: true });
   }
 }
 

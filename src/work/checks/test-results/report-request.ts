@@ -36,6 +36,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
 
 /** The most scripts that are followed, because they may call each other in a circle. */
 const MAX_SCRIPTS = 4;
+const PLAIN_SHELL = { errexit: false, pipefail: false };
 
 /** A call of a script: its directory, relative to that of `verify`, and the arguments that the caller appends. */
 interface Call {
@@ -56,7 +57,7 @@ export function withReportRequest(command: string, place: Pick<Call, 'checkout' 
 }
 
 function findArguments(script: string, call: Call): readonly string[] | undefined {
-  const commands = commandsOf(script, { errexit: false, pipefail: false });
+  const commands = commandsOf(script, PLAIN_SHELL);
   const last = commands.at(-1);
   // Text that is appended after a redirection, a bracket or a comment would not reach the program.
   const isOpen = !/[;&|<>#)}`\n]/.test(
@@ -65,30 +66,39 @@ function findArguments(script: string, call: Call): readonly string[] | undefine
       .trimEnd()
       .replaceAll(/'[^']*'|"[^"]*"/g, ''),
   );
-  if (last === undefined || !isOpen || commands.slice(0, -1).some(isRunner)) return undefined;
+  if (last === undefined || !isOpen || commands.slice(0, -1).some((one) => runsTests(one, call))) return undefined;
   const words = unwrap([...last.words, ...call.args]).at(-1) ?? [];
   const { args, program } = invocationOf(words);
-  if (!Object.hasOwn(REQUESTS, program))
-    return findScriptArguments(words, { ...call, directory: posix.join(call.directory, ...last.directories) });
+  if (!Object.hasOwn(REQUESTS, program)) return findScriptArguments({ ...last, words }, call);
   const request = REQUESTS[program];
   return args.some((one) => one === '--' || request?.conflict?.test(one)) ? undefined : request?.args(call.file);
 }
 
-function isRunner({ words }: ShellCommand): boolean {
-  return roleOf(invocationOf(unwrap(words).at(-1) ?? [])) === 'runner';
+/** Whether a command is a runner, or calls a script that has one. Its tests would be missing from the report of a later runner. */
+function runsTests(command: ShellCommand, call: Call): boolean {
+  const words = unwrap(command.words).at(-1) ?? [];
+  const called = findScript({ ...command, words }, call);
+  if (called === undefined) return roleOf(invocationOf(words)) === 'runner';
+  return commandsOf(called.script, PLAIN_SHELL).some((one) => runsTests(one, called.call));
 }
 
-/** The arguments for the command `words`, if it runs one script of one package. */
-function findScriptArguments(words: readonly string[], call: Call): readonly string[] | undefined {
-  const [program = ''] = words;
-  const asked = /^(?:npm|pnpm|yarn)$/.test(program) ? scriptCallOf(words) : undefined;
+/** The arguments for a command that calls a script. */
+function findScriptArguments(command: ShellCommand, call: Call): readonly string[] | undefined {
+  const { words } = command;
+  const called = findScript(command, call);
+  const args = called && findArguments(called.script, called.call);
+  // npm keeps the options before `--` for itself. pnpm passes that word on, and the runner then takes options for files.
+  if (words[0] !== 'npm') return words.includes('--') ? undefined : args;
+  return args === undefined || words.includes('--') ? args : ['--', ...args];
+}
+
+/** The script that a command runs, if it runs one script of one package. */
+function findScript({ directories, words }: ShellCommand, call: Call): { script: string; call: Call } | undefined {
+  const asked = /^(?:npm|pnpm|yarn)$/.test(words[0] ?? '') ? scriptCallOf(words) : undefined;
   if (asked === undefined || asked.workspaces !== undefined || call.depth === MAX_SCRIPTS) return undefined;
-  const directory = posix.join(call.directory, asked.directory);
+  const directory = posix.join(call.directory, ...directories, asked.directory);
   const manifest = tableAt(parseJson(call.checkout.read(posix.join(directory, 'package.json')) ?? ''));
   const script = tableAt(manifest?.scripts)?.[asked.names[0] ?? ''];
   if (typeof script !== 'string') return undefined;
-  const args = findArguments(script, { ...call, args: asked.args, depth: call.depth + 1, directory });
-  // npm keeps the options before `--` for itself. pnpm passes that word on, and the runner then takes options for files.
-  if (program !== 'npm') return words.includes('--') ? undefined : args;
-  return args === undefined || words.includes('--') ? args : ['--', ...args];
+  return { script, call: { ...call, args: asked.args, depth: call.depth + 1, directory } };
 }

@@ -20,6 +20,7 @@ test.each([
   ['npm test', ' -- --reporter=xunit --reporter-options=output=/r'],
   ['npm run all', ' -- -- --json --outputFile=/r'],
   ['npm run unit -- cart', ' --json --outputFile=/r'],
+  ['npm run loop; pnpm unit', ' --json --outputFile=/r'],
   ['pnpm unit', ' --json --outputFile=/r'],
   ['tsc && npx vitest run', ' --reporter=default --reporter=junit --outputFile.junit=/r'],
   ['python3 -m pytest -k "a or (b)"', ' --junitxml=/r -o junit_family=xunit1 --continue-on-collection-errors'],
@@ -28,6 +29,7 @@ test.each([
   ['cargo test', ' --no-fail-fast'],
   ...[
     ...['npm run linted', 'npm run loop', 'npm test --workspaces', 'cd web && npm test', 'make test', 'pytest && jest'],
+    'npm run linted && npm run unit',
     ...['jest | tee log', 'jest >log', 'jest # all', '(jest)', 'if true; then jest; fi', 'jest --json', ''],
     ...['node --test a.js', 'cargo test -- --nocapture', 'go test . -args x', 'go test $(go list ./...)'],
   ].map((command) => [command, '']),

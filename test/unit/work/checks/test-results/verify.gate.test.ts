@@ -13,7 +13,7 @@ async function checkout(files: Record<string, string>) {
   const worktree = await openWorktree((await startedRun(files)).place, 't');
   onTestFinished(() => worktree.release());
   const environment = { PATH: process.env.PATH ?? '' };
-  return (command: string, step: Partial<Step> = {}) =>
+  return (command: string, step: Partial<Step> & { isDetailed?: boolean } = {}) =>
     runVerify(worktree, {
       command,
       environment,
@@ -35,6 +35,17 @@ test('counts the tests of node:test and plain scripts, but not a file without te
     expect(tests?.names?.passed).toEqual(['adds', expect.stringMatching(/^(?:app\/)?plain\.test\.js$/)]);
     expect(tests?.counts).toEqual({ passed: 2, failed: 0, skipped: 0 });
   }
+});
+
+test('a detailed run in a subdirectory names passed tests and failed files, and leaves the checkout as it was', async () => {
+  const verify = await checkout({
+    'app/a.test.js': "test('adds', () => {});",
+    'app/b.test.js': "import './missing.js';",
+    'app/.gitignore': 'node_modules',
+  });
+  const { tests } = await verify(`"${VITEST}" run --globals`, { directory: 'app', isDetailed: true });
+  expect(tests?.names).toMatchObject({ passed: ['a.test.js > adds'], failed: expect.arrayContaining(['b.test.js']) });
+  expect((await verify('git status --porcelain')).output).toBe('');
 });
 
 test('reads a failing vitest whose results are not in the output that is kept', async () => {
