@@ -81,6 +81,8 @@ export interface VerifyRun {
 export interface Checked {
   readonly commit: string;
   readonly task: CheckedTask;
+  /** As for `Candidate.verify`. The history keeps such runs apart. */
+  readonly isDetailed?: boolean;
 }
 
 /** What a machine knows about the tests of commits. It may forget any run. */

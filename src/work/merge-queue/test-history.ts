@@ -118,7 +118,7 @@ export class StoredTestHistory implements TestHistory {
   }
 
   async #update(checked: Checked, change: (record: TreeRecord) => TreeRecord): Promise<void> {
-    const [folder, file] = [await this.#folder(), await this.#fileOf(checked)];
+    const [folder, file] = [await this.#folder(checked), await this.#fileOf(checked)];
     const write = async (): Promise<void> => {
       const record = change(await readRecord(file));
       if (record.runs.length === 0 && record.outcome === undefined) return rm(file, { force: true });
@@ -132,7 +132,7 @@ export class StoredTestHistory implements TestHistory {
   async mayRunTests({ commit, task }: Checked, signal: AbortSignal): Promise<boolean> {
     const { testReport, verify = '' } = task.worktree;
     if (testReport !== undefined) return true;
-    const folder = await this.#folder();
+    const folder = await this.#folder({});
     const files = ((await readdir(folder).catch(ifUnusable)) ?? []).filter((name) => name.startsWith(commandKey(task)));
     let isPlain = false;
     for (const name of files) {
@@ -170,15 +170,19 @@ export class StoredTestHistory implements TestHistory {
     return filtered.filter((name) => named.has(name));
   }
 
-  /** The folder of the files. It is in the record of the queue's first checkout, so it is removed with that checkout. */
-  async #folder(): Promise<string> {
-    return join(recordFolder(await this.#place(), 'merge+'), 'tests');
+  /**
+   * The folder of the files. It is in the record of the queue's first checkout, so it is removed with that checkout. Detailed
+   * runs have their own, because they name tests differently, and are so many that they would displace the others.
+   */
+  async #folder({ isDetailed }: Pick<Checked, 'isDetailed'>): Promise<string> {
+    return join(recordFolder(await this.#place(), 'merge+'), isDetailed ? 'detailed-tests' : 'tests');
   }
 
-  async #fileOf({ commit, task }: Checked): Promise<string> {
+  async #fileOf(checked: Checked): Promise<string> {
+    const { commit, task } = checked;
     const tree = await treeOf(await this.#place(), commit);
     const variables = hashOf([Object.entries(task.env).sort(), [...(task.envFrom ?? [])].sort(), confinementKey(task)]);
-    return join(await this.#folder(), `${commandKey(task)}-${variables}-${tree}.json`);
+    return join(await this.#folder(checked), `${commandKey(task)}-${variables}-${tree}.json`);
   }
 }
 

@@ -9,15 +9,15 @@ import type { ItemJson, ItemProof } from '#domain/item/item.ts';
 import { isPerTask } from '#domain/queue/check-key.ts';
 import type { UnrunTest } from '#prompts/tester.ts';
 import { commitTree } from '../../checks/earlier-tests/earlier-tree.ts';
-import { readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
-import { findUnrunTests, type ItemTests, judgeProofs, type ProofRun } from '../../checks/proof/judge-proof.ts';
+import { type ItemTests, readItemTests, writeBaseWithTests } from '../../checks/proof/item-tests.ts';
+import { judgeProofs, type ProofRun } from '../../checks/proof/judge-proof.ts';
 import { narrowProofs, type ProofRange } from '../../checks/proof/narrow-proofs.ts';
+import { findUnrunTests } from '../../checks/proof/unrun-tests.ts';
 import { lastVerifyTime } from '../../checks/verify-time.ts';
 import { Objects } from '../../git/objects.ts';
 import type { Worktree } from '../../git/place.ts';
-import type { VerifyRun } from '../../merge-queue/port.ts';
 import { findMainlineCommit } from '../../worktree/record/task-commits.ts';
-import { runSuite, type SuiteOrder, WITHOUT_CHANGE } from './suite-run.ts';
+import { runSuite, type SuiteOrder } from './suite-run.ts';
 
 /** The time limit of `verify` on the base's source, relative to its usual time. The test of a hang or a slowdown may never end there. */
 const BASE_LIMIT = { factor: 4, extraMs: 10_000 } as const;
@@ -83,9 +83,9 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
       const tree = result && (await writeBaseWithTests(checkout, range).catch(ifSwarmError));
       const commit = tree && (await commitTree(checkout, tree, range.head));
       const without = commit
-        ? await obtainRun({ ...order, signal }, { commit, subject: WITHOUT_CHANGE, ...limit })
+        ? await obtainRun({ ...order, signal }, { commit, isDetailed: true, subject: 'proof', ...limit })
         : undefined;
-      return judgeProofs(within, { result, unrun, without });
+      return judgeProofs(within, { result, unrun, without, hasSameTests: range.head === head });
     };
     const deadline = performance.now() + MIN_NARROWING_MS;
     const mayContinue = (): boolean => result !== undefined && (hasTime() || performance.now() < deadline);
@@ -102,9 +102,7 @@ export async function openProofTrial(order: ProofOrder): Promise<ProofTrial> {
 /** A run of `verify` that this machine has kept, or else a new one. Undefined if it has no results, or the commands cannot run. */
 async function obtainRun(order: ProofOrder, run: Parameters<typeof runSuite>[1]): Promise<ProofRun | undefined> {
   const { isFirst, signal, task, workspace } = order;
-  const isAlike = ({ subject }: VerifyRun): boolean =>
-    (subject === WITHOUT_CHANGE) === (run.subject === WITHOUT_CHANGE);
-  const known = (await workspace.tests.read({ commit: run.commit, task })).findLast(isAlike);
+  const known = (await workspace.tests.read({ ...run, task })).at(-1);
   if (known !== undefined || !isFirst) return known?.tests && { ...known.tests, hasPassed: known.hasPassed };
   const outcome = await runSuite(order, run).catch(ifSwarmError);
   signal.throwIfAborted();

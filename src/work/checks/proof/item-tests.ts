@@ -8,7 +8,30 @@ import { readTexts } from '../earlier-tests/earlier-tree.ts';
 import { withEarlierModules } from '../earlier-tests/rust-modules.ts';
 import { mayHaveTests } from '../weakened/test-cases.ts';
 import { compareTests, listDeclaredTests, type Versions } from './declared-tests.ts';
-import type { ChangedTest, ItemTests } from './judge-proof.ts';
+import type { DeclaredTest } from './run-index.ts';
+
+/** A test that an item has added or changed. */
+export interface ChangedTest extends DeclaredTest {
+  readonly isNew: boolean;
+  /** Whether `verify` may pass without running it, because its file is new or it may skip itself. */
+  readonly isDoubtful: boolean;
+  /** Whether it is left out of the run on the older source, as a Rust test that cannot be separated from the new source is. */
+  readonly isLeft: boolean;
+}
+
+/** What the commits of an item change among the tests. `files` also has fixtures and helpers. */
+export interface ItemTests {
+  readonly commits: readonly string[];
+  readonly files: readonly string[];
+  /** The files in which it has changed code that any test may run, such as a hook. */
+  readonly shared: readonly string[];
+  /** The contents of `files` in the result, without the largest. */
+  readonly texts: readonly string[];
+  readonly tests: readonly ChangedTest[];
+}
+
+/** The tests of items, by their ids. */
+export type BacklogTests = ReadonlyMap<string, ItemTests>;
 
 interface ItemCommits {
   readonly commits: readonly string[];

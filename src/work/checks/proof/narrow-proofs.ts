@@ -8,7 +8,7 @@
 
 import type { TestProof } from '#domain/item/item.ts';
 import { gitIn, type Worktree } from '../../git/place.ts';
-import type { BacklogTests } from './judge-proof.ts';
+import type { BacklogTests } from './item-tests.ts';
 
 /** The commits after `base` up to `head`, and the items that have one of them. */
 export interface ProofRange {

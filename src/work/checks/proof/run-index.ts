@@ -25,11 +25,14 @@ const PLACEHOLDER = /\$\{[^}]*\}|\$[\w.]+|%[sdifjopv#$%]|#\{[^}]*\}| ?\\(?:u\{\w
 /** The named tests of one run, by every part of a name that may be a declared title. */
 export class RunIndex {
   readonly failures: readonly RunCase[];
+  /** Whether the run names every test that has passed, so that a test without a case did not. */
+  readonly hasAllNames: boolean;
   readonly #cases = new Map<string, RunCase[]>();
   /** The letters and digits of each name, on a line each. */
   readonly #letters: string;
 
-  constructor({ names }: TestResults) {
+  constructor({ counts, isNamed, names }: TestResults) {
+    this.hasAllNames = isNamed && counts.packages === undefined;
     const all = (Object.entries(names ?? {}) as [TestStatus, readonly string[]][]).flatMap(([status, list]) =>
       list.map((name) => this.#add(name, status)),
     );

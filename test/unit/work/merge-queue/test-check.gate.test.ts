@@ -5,6 +5,7 @@ import type { RequestedWork } from '#domain/commands/queue-command.ts';
 import type { RequestView } from '#domain/queue/queue-view.ts';
 import { GitWorkspace } from '#work/merge-queue/git-workspace.ts';
 import { TestCheck } from '#work/merge-queue/test-check.ts';
+import { StoredTestHistory } from '#work/merge-queue/test-history.ts';
 import { recordFolder } from '#work/worktree/record/record.ts';
 import { PATH } from '../../../support/shell/playground.ts';
 import { read, TestRepository, write } from '../../../support/worktree/repository.ts';
@@ -82,6 +83,20 @@ test('an unknown parent is verified once, and later holders find its results unl
   for (const name of readdirSync(folder)) writeFileSync(join(folder, name), '{"runs":[{');
   const { verdict } = await holders.check(second.commit, { cases: 'a\nx\ny\nz\n' });
   expect(verdict).toBe('tests were lost: 4 passed (before: 3 passed); lost: "b" (missing), "c" (missing)');
+});
+
+test('detailed runs are not taken for those of the queue, and do not displace them', async () => {
+  const holders = new Holders(RUNNER, { cases: 'a\n' });
+  const history = new StoredTestHistory(async () => holders.place, {});
+  const task = { taskId: 't', attempts: 1, env: {}, worktree: { run: 'r1', base: holders.base, verify: RUNNER } };
+  const [checked, run] = [
+    { commit: holders.base, task },
+    { hasPassed: true, subject: '' },
+  ];
+  await history.add(checked, run);
+  for (let count = 0; count < 3; count++)
+    await history.add({ ...checked, isDetailed: true }, { ...run, subject: 'proof' });
+  expect(await history.read(checked)).toEqual([run]);
 });
 
 test('a command that is not a test runner costs no run of the parent', async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { findUnrunTests, judgeProofs } from '#work/checks/proof/judge-proof.ts';
+import { judgeProofs } from '#work/checks/proof/judge-proof.ts';
+import { findUnrunTests } from '#work/checks/proof/unrun-tests.ts';
 
 type Names = Partial<Record<'failed' | 'passed' | 'skipped', readonly string[]>>;
 type Counts = Partial<Record<'unnamed' | 'unread', number>>;
@@ -210,8 +211,23 @@ test.each([
   },
   {
     why: 'the only item has changed the data of an unchanged test',
-    ...{ items: [[A]], result: BOTH, without: { ...BOTH, failed: ['reads the table'] } },
+    ...{ items: [[`${A}: shared`]], result: BOTH, without: { ...BOTH, failed: ['reads the table'] } },
     outcomes: 'fail-without',
+  },
+  {
+    why: 'the only item has changed no data, so another test of its file may be flaky',
+    ...{ items: [[A]], result: BOTH, without: { ...BOTH, failed: ['t/a.test.js > reads the table'] } },
+    outcomes: 'inconclusive',
+  },
+  {
+    why: 'the test fails with the change too',
+    ...{ items: [[A]], result: { failed: ['cart > adds'] }, without: { failed: ['t/a.test.js > cart > adds'] } },
+    outcomes: 'inconclusive',
+  },
+  {
+    why: 'a runner has stopped early, and reaches the total only because later items have deleted tests',
+    ...{ items: [[A], [B]], hasSameTests: false, result: { unnamed: 2 }, without: { failed: ['adds'], unnamed: 1 } },
+    outcomes: 'fail-without inconclusive',
   },
   {
     why: 'a subtest is named after the fixture of the only item',
@@ -259,12 +275,12 @@ test.each([
     ...{ why: `the runner says ${name}`, items: [[own]], result: { passed: [name] }, without: { failed: [name] } },
     outcomes: 'fail-without',
   })),
-])('$why: $outcomes', ({ base, items, outcomes, without, ...runs }) => {
+])('$why: $outcomes', ({ base, hasSameTests = true, items, outcomes, without, ...runs }) => {
   const [backlog, result] = [
     new Map(items.map((entries, at) => [`i${at}`, itemOf(entries, `c${at}`)])),
     runOf(runs.result),
   ];
   const unrun = findUnrunTests(backlog, { base: base && runOf(base), result });
-  const proofs = judgeProofs(backlog, { result, unrun, without: without && runOf(without) });
+  const proofs = judgeProofs(backlog, { hasSameTests, result, unrun, without: without && runOf(without) });
   expect([...proofs.values()].map(({ outcome }) => outcome).join(' ')).toBe(outcomes);
 });
