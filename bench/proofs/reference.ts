@@ -13,8 +13,8 @@ const TEST_FILE = /(?:^|\/)(?:tests?|__tests__|__snapshots__|testdata)\/|(?:^|[/
 const SOURCE_FILE = /\.(?:[cm]?[jt]sx?|py|go|rs)$/;
 /** The start of the tests that end a Rust source file. */
 const RUST_TESTS = /^#\[cfg\(test\)\]\nmod \w+ \{/m;
-/** The seconds after which `verify` is stopped, and counts as failed. */
-const TIME_LIMIT = '180';
+/** The time after which `verify` is stopped, and counts as failed. */
+const TIME_LIMIT_MS = 180_000;
 /** The selection gives up after this many commits in a row whose tests fail. */
 const MAX_FAILING = 10;
 
@@ -129,8 +129,17 @@ export class Reference {
       // raft-manager sets this variable too. Runners then write no snapshots.
       const env = { CI: 'true' };
       await execa('bash', ['-c', setup], { cwd, env, stdin: 'ignore' });
-      const options = { cwd, env, reject: false, stdio: 'ignore' } as const;
-      const { exitCode } = await execa('timeout', [TIME_LIMIT, 'bash', '-c', verify], options);
+      const run = execa('bash', ['-c', verify], {
+        cwd,
+        env,
+        detached: true,
+        reject: false,
+        stdio: 'ignore',
+        timeout: TIME_LIMIT_MS,
+      });
+      const { exitCode = 'stopped' } = await run;
+      // A test of a hang may leave a process behind in the group.
+      await execa('bash', ['-c', `kill -KILL -- -${run.pid}`], { reject: false });
       await mkdir(cache, { recursive: true });
       await writeFile(file, String(exitCode));
     }
