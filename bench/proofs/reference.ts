@@ -9,7 +9,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-const TEST_FILE = /(?:^|\/)(?:tests?|__tests__|__snapshots__|testdata)\/|(?:^|[/._])(?:test|spec)\.\w+$/;
+const TEST_FILE = /(?:^|\/)(?:tests?|__tests__|__snapshots__|testdata)\/|[._](?:test|spec)\.\w+$|(?:^|\/)test\.js$/;
 const SOURCE_FILE = /\.(?:[cm]?[jt]sx?|py|go|rs)$/;
 /** The start of the tests that end a Rust source file. */
 const RUST_TESTS = /^#\[cfg\(test\)\]\nmod \w+ \{/m;
