@@ -11,14 +11,14 @@ const MIN_ITEM_CHARS = 120;
 
 /** Defines the kinds and severities. */
 const FINDING_TERMS =
-  'The kind is "regression" (it works in the run\'s base), "defect" (the requested work is wrong), "older-fault" (it fails in the base too, and is no form of the use that the goal asks for) or "behavior-change" (it can affect existing users, and the goal asks for exactly that). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
+  'The kind is "regression" (it works in the run\'s base), "defect" (the requested work is wrong), "older-fault" (it fails in the base too, and is no form of the use that the goal asks for) or "behavior-change" (it can affect existing users, also of another function, and the goal asks for exactly that). The severity is "high" (lost data, a security fault, or a common use fails), "medium" (another plausible use) or "low" (a remote corner).';
 
 /** Tells a coder or reviewer how to classify a concern. */
 export const CONCERN_LABEL = `Begin each concern with its kind and severity, as in "[older-fault, low] ", or "[defect, high, security] " for a risk. ${FINDING_TERMS}`;
 
 /** Describes the texts of a new finding. The agents of a repair run its evidence. */
 export const FINDING_TEXTS =
-  'a "summary" of at most 100 characters that the user understands by itself, as "evidence" a short command that shows it in any checkout and that you have run exactly as you give it, with what you saw and expected';
+  'a "summary" of at most 100 characters that the project\'s users understand, with an example call and no internal name, as "evidence" a short command that shows it in any checkout and that you have run exactly as you give it, with what you saw and expected';
 
 /** Describes what a finding or an answer says about its subject. */
 export const FINDING_SUBJECT =

@@ -16,7 +16,7 @@ const OPEN_ITEM =
 
 /** Describes the fields of an outcome besides `is`. */
 const OUTCOME_FIELDS =
-  '"of" is the id of the item that a duplicate repeats. "reason" says why in a sentence or two. For an open item, the user reads nothing else: in at most three sentences, say what is missing or was tried, ask the question, and give your recommendation if you have one.';
+  '"of" is the id of the item that a duplicate repeats. "reason" says why in a sentence or two. For an open item, the user reads nothing else: in at most three sentences, to "you" and without line numbers, begin with what they must do or decide, say why, and give your recommendation if you have one.';
 
 /** How a concern gets into the row of its item. */
 const FINDING_LABEL = 'Name the id of its item in the text of each concern about one.';
@@ -26,7 +26,7 @@ const GROUPING =
   'Group the items that need the same reading, and give a task at most eight, even if that makes more tasks than agents. Split no further, because every task costs a start and its checks. Items with one cause stay together, however many they are. One that will probably wait for the user, such as a change of hooks, permissions or CI, gets its own task. Give items no "area": their testers are chosen for you.';
 
 /** Tells the planner when and how to write items. */
-export const PLANNER_ITEMS = `If the goal lists separate wishes, such as issues or tickets, each of them is an item, and the user gets a report on each. The requirements of one feature are no items, since none should land without the others. Write one criterion for each item, in the order of the goal, with "item": true, an id such as "item-3101", with the wish's own number or else its position, or its key if it has one such as "APP-7", and a short title as its "text"; the tester takes the requirement from the goal. Omit and merge none, however many there are. Each item has one task. ${GROUPING} Add a plain criterion only for what the goal asks beyond its items, or for a place where items meet.
+export const PLANNER_ITEMS = `If the goal lists separate wishes, such as issues or tickets, each of them is an item, and the user gets a report on each. The requirements of one feature are no items, since none should land without the others. Write one criterion for each item, in the order of the goal, with "item": true, an id such as "item-3101", with the wish's own number or else its position, or its key if it has one such as "APP-7", and as its "text" a short title that says the behavior that is to hold; the tester takes the requirement from the goal. Omit and merge none, however many there are. Each item has one task. ${GROUPING} Add a plain criterion only for what the goal asks beyond its items, or for a place where items meet.
 An item that needs no task has an empty "coveredBy" and an "outcome", whose "is" is "no-change" (it is true already), "duplicate" or "open". ${OPEN_ITEM} ${OUTCOME_FIELDS} If only running the code can tell, give the item to a task, whose coder can say the same. Never assume what the goal reserves for the user, and do not repeat an outcome in "assumptions". If no item needs a task, return them with an empty list of tasks. For more than ${MAX_ITEMS} items, write no plan, and say in "noPlanReason" that the user must plan at most ${MAX_ITEMS} at a time.`;
 
 /** Tells a coder or a second pass how to report items. `how` names the place in its client's format. */

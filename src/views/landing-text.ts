@@ -134,14 +134,17 @@ function describeOutcome(outcome: LandingOutcome): readonly Line[] {
   const { result } = outcome;
   switch (outcome.kind) {
     case 'landed':
-      return [mergedLine(outcome.tally, outcome.into, outcome.earlyHead ? REST_FOLLOWS : ''), ...setupLines(outcome)];
+      return [
+        { long: mergedText(outcome.tally, outcome.into) + (outcome.earlyHead ? REST_FOLLOWS : '') },
+        ...setupLines(outcome),
+      ];
     case 'proposed':
       return outcome.items ? itemProposalLines(outcome) : [mergedLine(outcome.tally, result), proposedLine(outcome)];
     case 'blocked':
     case 'mismatched': {
       const error = landingError(outcome);
       const [, ...advice] = explain(outcome);
-      if (outcome.operation === 'branch') return [mergedLine(outcome.tally, result, `, but ${error}`), ...advice];
+      if (outcome.operation === 'branch') return [mergedLine(outcome.tally, result, error), ...advice];
       return [mergedLine(outcome.tally, result), error, ...advice];
     }
     case 'kept':
@@ -204,12 +207,14 @@ function proposedLine({ change, url }: OutcomeOf<'proposed'>): Line {
     : { long: text };
 }
 
-/** The line that says on which branch the merged work is, followed by `rest`. A closing message has the count and the place. */
-function mergedLine({ merged, reverted, total }: Tally, branch: string, rest = ''): Line {
-  return {
-    long: `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}${rest}`,
-    ...(rest !== '' && { short: `the work is on ${branch}${rest}` }),
-  };
+/** The line that says on which branch the merged work is, and the `problem` with its delivery. A closing message has only that. */
+function mergedLine(tally: Tally, branch: string, problem?: string): Line {
+  const long = mergedText(tally, branch);
+  return problem === undefined ? { long } : { long: `${long}, but ${problem}`, short: problem };
+}
+
+function mergedText({ merged, reverted, total }: Tally, branch: string): string {
+  return `merged ${merged} of ${total} tasks${reverted === 0 ? '' : ` (${reverted} reverted)`} into ${branch}`;
 }
 
 function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly Line[] {
@@ -218,7 +223,7 @@ function stoppedLines(outcome: OutcomeOf<'stopped'>): readonly Line[] {
   const missed = target.pullRequest
     ? `no ${requestName(target.pullRequest)} was opened or updated`
     : `${target.into} was not updated`;
-  const fact = (cause: string): Line => mergedLine(tally, result, `, but ${missed}: ${cause}`);
+  const fact = (cause: string): Line => mergedLine(tally, result, `${missed}: ${cause}`);
   const land = withFollowing(outcome, landCommand(run.id));
   const work = `the merged work${hasOpenRepair ? ', with a repair that has not passed a goal check' : ''}`;
   if (isCancelled) return [fact('the run was cancelled'), `to land ${work}: ${land}`];

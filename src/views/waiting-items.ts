@@ -15,6 +15,8 @@ export type ReportedRun = Pick<RunJson, 'budget' | 'id' | 'pulls' | 'result' | '
 export interface ItemWait {
   /** The task that waits for a decision. Absent if the budget is exhausted. */
   readonly task?: ReportedTask;
+  readonly cause: string;
+  /** The `cause`, after the id and the state of the task. */
   readonly reason: string;
   /** What the command is for, such as `to approve it`. */
   readonly purpose: string;
@@ -46,7 +48,8 @@ export function findItemWait(
   }
   if (!isOwn || run.state === 'running' || run.budget.exhausted === null) return undefined;
   const command = `raft-manager ${resumeArguments(run)}`;
-  return { reason: `the budget is exhausted: ${run.budget.exhausted}`, purpose: 'to continue', command };
+  const cause = `the budget is exhausted: ${run.budget.exhausted}`;
+  return { cause, reason: cause, purpose: 'to continue', command };
 }
 
 /** The waits of the tasks of `run` that do work, also of those without an item. */
@@ -58,10 +61,10 @@ export function listTaskWaits(tasks: readonly ReportedTask[], run: ReportedRun |
 
 function describeTaskWait(task: ReportedTask, runId: string): ItemWait {
   // The reason of such a task may quote its agent, and a report may become public.
-  const reason = isHeldBack(task) ? 'its changes are held back, and may contain a secret' : task.reason;
+  const cause = isHeldBack(task) ? 'its changes are held back, and may contain a secret' : task.reason;
   const [purpose, verb, text = ''] = suggestDecision(task);
   const command = `raft-manager task ${verb} ${runId}/${bareId(task.id)}${text}`;
-  return { task, reason: `${bareId(task.id)} (${task.state}): ${reason}`, purpose: `to ${purpose}`, command };
+  return { task, cause, reason: `${bareId(task.id)} (${task.state}): ${cause}`, purpose: `to ${purpose}`, command };
 }
 
 /** The decision that deals with the cause. It is never the approval of content that is held back. */
@@ -70,6 +73,8 @@ function suggestDecision(task: ReportedTask): readonly [purpose: string, verb: s
   const choices = choicesOf(task);
   const needsWords = isHeldBack(task) || code === 'QUESTION' || code === 'BLOCKED' || code === 'VERIFY_FAILED';
   if (choices.includes('grant')) return ['allow the denied commands', 'grant'];
+  // A retry would not see a change that the user has made instead.
+  if (code === 'PERMISSION_DENIED' && choices.includes('answer')) return ['continue after that', 'answer', ' "TEXT"'];
   if (needsWords && choices.includes('answer')) return ['tell its agent what to do', 'answer', ' "TEXT"'];
   if (!needsWords && choices.includes('approve') && (code === 'NEEDS_APPROVAL' || attempts === 0))
     return ['approve it', 'approve'];

@@ -26,6 +26,15 @@ export function oneLine(text: string): string {
   return text.replace(/\s+/g, ' ').trim();
 }
 
+/** The lengths of the `start` and of the `end` that two texts have in common. The two do not overlap. */
+export function measureCommonEnds(one: string, other: string): Readonly<Record<'end' | 'start', number>> {
+  const most = Math.min(one.length, other.length);
+  let [start, end] = [0, 0];
+  while (start < most && one[start] === other[start]) start += 1;
+  while (start + end < most && one.at(-1 - end) === other.at(-1 - end)) end += 1;
+  return { start, end };
+}
+
 /** The first `limit` items and the number of the others: `a, b, c and 2 more`. */
 export function listText(items: readonly string[], limit: number, separator = ', '): string {
   return items.slice(0, limit).join(separator) + (items.length > limit ? ` and ${items.length - limit} more` : '');

@@ -18,12 +18,12 @@ import { isWithoutItem } from '#work/worktree/record/task-commits.ts';
 import { foldedBlock, headedBlock, type Room } from './blocks.ts';
 import { markdownProse } from './text.ts';
 
-const TABLE_HEAD = ['| issue | commit | change | evidence |', '|---|---|---|---|'];
+const TABLE_HEAD = ['| issue | commit | change | note |', '|---|---|---|---|'];
 const MAX_CHANGE_CHARS = 160;
 /** The longest subject in a title, for which GitHub allows 256 characters. */
 const MAX_SUBJECT_CHARS = 200;
 
-interface Backlog extends Pick<MessageContext, 'subjects' | 'usage'> {
+interface Backlog extends Pick<MessageContext, 'git' | 'usage'> {
   readonly goal: GoalJson;
   readonly tasks: readonly ReportedTask[];
   readonly run?: ReportedRun | undefined;
@@ -32,20 +32,26 @@ interface Backlog extends Pick<MessageContext, 'subjects' | 'usage'> {
 
 /** The blocks of the message, and those that are folded below it. The table takes its room first, because it closes the issues. */
 export function describeBacklog(
-  { goal, pull, run, subjects, tasks, usage }: Backlog,
+  { git, goal, pull, run, tasks, usage }: Backlog,
   { markup: given, room }: { readonly markup: Markup; readonly room: Room },
 ): Readonly<Record<'folded' | 'message', readonly string[]>> {
   const markup = { ...given, text: (words: string) => markdownProse(words, MAX_STATEMENT_CHARS) };
   const report = deriveReport(goal, tasks, { run, isPublic: true });
-  const { firstLines, lists, notes, table } = pull
-    ? writeItemMessage(report, pull, markup)
-    : writeClosingMessage(report, { pulls: run?.pulls, subjects, usage, isOnPullRequest: true }, markup);
+  const { firstLines, lastLists, lists, notes, otherCommits, table } = pull
+    ? writeItemMessage(report, { git, pull }, markup)
+    : writeClosingMessage(report, { pulls: run?.pulls, git, usage, isOnPullRequest: true }, markup);
   // A merged pull request has closed its issues, and the maintainer may have reopened them since.
   const wasMerged = tasks.some(({ mergedIn }) => mergedIn);
-  const rows = table.map((row) => toTableRow(row, { goal, markup, wasMerged }));
+  const rows = [
+    ...table.map((row) => toTableRow(row, { goal, markup, wasMerged })),
+    ...otherCommits.map(({ id, subject }) => ({
+      closes: undefined,
+      text: `|  | ${id} | ${markdownProse(subject, MAX_CHANGE_CHARS, 'cell')} |  |`,
+    })),
+  ];
   const first = room.take(firstLines, 0.2).join('\n\n');
   const listed = room.takeClosing(rows, 0.5);
-  const blocks = lists.flatMap(({ heading, items }) => {
+  const blocks = [...lists, ...lastLists].flatMap(({ heading, items }) => {
     const texts = items.map(({ notes: commands = [], text }) => [text, ...commands].join('\n  - '));
     return heading === '' ? texts : headedBlock(heading, room.list(texts, 0.5));
   });
@@ -67,7 +73,7 @@ export function itemTitleOf({ messages }: DescribedPull): string {
 }
 
 function toTableRow(
-  { change, commits, evidence, item, name, outcome }: IssueRow,
+  { change, commits, item, name, outcome, reason }: IssueRow,
   { goal, markup, wasMerged }: { readonly goal: GoalJson; readonly markup: Markup; readonly wasMerged: boolean },
 ): ClosingRow {
   const isClosed = isFixedItem(item, goal) && !(wasMerged && itemState(item).delivery === 'landed');
@@ -77,7 +83,7 @@ function toTableRow(
     closes === undefined ? (markup.issue(item.source) ?? markup.text(name)) : `Closes ${closes}`,
     commits,
     cell(change, MAX_CHANGE_CHARS),
-    `${outcome && `${markup.strong(cell(outcome, MAX_CHANGE_CHARS))} `}${cell(evidence, MAX_STATEMENT_CHARS)}`,
+    `${outcome && `${markup.strong(cell(outcome, MAX_CHANGE_CHARS))} `}${cell(reason, MAX_STATEMENT_CHARS)}`,
   ];
   return { closes, text: `| ${cells.join(' | ')} |` };
 }

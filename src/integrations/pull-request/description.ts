@@ -9,6 +9,7 @@ import { hasState } from '#domain/item/item-state.ts';
 import { namesChangedFiles } from '#domain/queue/queue-record.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { costText, type Usage } from '#domain/task/usage.ts';
+import type { GitFacts } from '#views/closing/git-facts.ts';
 import type { DescribedPull } from '#views/closing/item-message.ts';
 import { goalHeadline, goalTitle } from '#views/goal-report.ts';
 import type { Markup } from '#views/markup.ts';
@@ -45,8 +46,7 @@ export interface Work {
   readonly baseCommits?: readonly { readonly id: string; readonly subject: string }[];
   /** The number of commits in the pull request. Absent if that is unknown. */
   readonly commitCount?: number | undefined;
-  /** The subjects of the commits of the items, by their ids. */
-  readonly subjects?: ReadonlyMap<string, string>;
+  readonly git?: GitFacts;
   /** The numbers of the earlier pull requests that were closed unmerged, by the ids of their items. */
   readonly rejectedPulls?: ReadonlyMap<string, readonly number[]>;
   /** What the planner has used before each of the runs. */
@@ -127,9 +127,9 @@ type Page = { readonly markup: Markup; readonly room: Room };
 
 /** The closing message of a backlog. */
 function backlogBlocks(work: Work & { readonly goal: GoalJson }, { markup, room }: Page): readonly string[] {
-  const { goal, notices = [], pull, run, subjects, tasks } = work;
+  const { git, goal, notices = [], pull, run, tasks } = work;
   const usage = sumOf([...tasks.flatMap((task) => task.usage ?? []), ...(work.planning ?? [])]);
-  const backlog = { goal, pull, run, subjects, tasks, usage };
+  const backlog = { git, goal, pull, run, tasks, usage };
   const earlier = headedBlock('earlier attempts', room.list(listRejections(work, markup), 0.1));
   if (pull !== undefined) {
     const { folded, message } = describeBacklog(backlog, { markup, room });

@@ -14,7 +14,7 @@ export function triedCommitName({ base }: UntriedChecks): string {
 export function describeCiOffer(plan: UntriedChecks): readonly string[] {
   const { checks, others } = ciOf(plan.choices);
   const offer = `verify also gets those of these that pass on ${triedCommitName(plan)}: ${checks.join(', ')}`;
-  return [checks.length === 0 ? [] : offer, describeUncheckedCi({ checks: [], others }) ?? []].flat();
+  return [checks.length === 0 ? [] : offer, describeLeftOut(others)].flat();
 }
 
 /** The lines must not be wrapped, because they have commands to copy. There are none for commands that work and stay. */
@@ -30,7 +30,7 @@ export function describeVerdict(verdict: BaseVerdict, plan: UntriedChecks): read
       ];
     case 'passed': {
       const { checks } = ciOf([...verdict.choices, ...plan.choices]);
-      const left = describeUncheckedCi({ checks, others: [] }) ?? [];
+      const left = describeLeftOut(checks);
       if (verdict.failure !== undefined)
         return [`the detected ${verdict.failure.phase} fails on ${commit}; ${using}, which passes`, left].flat();
       return [isChanged ? `${using}, which has checks of CI and passes on ${commit}` : [], left].flat();
@@ -43,6 +43,11 @@ export function describeVerdict(verdict: BaseVerdict, plan: UntriedChecks): read
         'If the run has started by then, stop it with "raft-manager stop", and continue it with: raft-manager runs resume',
       ];
   }
+}
+
+function describeLeftOut(checks: readonly string[]): readonly string[] {
+  const names = describeUncheckedCi({ checks, others: [] });
+  return names === undefined ? [] : [`verify leaves out ${names}; to set it, run "raft-manager config --init"`];
 }
 
 /** The commands of CI that the first `verify` of `choices` lacks. */

@@ -24,7 +24,7 @@ import type { RunPlace } from '#work/git/place.ts';
 import { readMessages } from '#work/worktree/record/task-commits.ts';
 import type { Authorship } from '#work/worktree/result/base-commits.ts';
 import { Catalog, type CatalogEntry } from '../read/catalog.ts';
-import { readItemSubjects } from '../read/closing-message.ts';
+import { readGitFacts } from '../read/git-facts.ts';
 import { readCloneHistory, toCloneHistory } from '../read/issue-tries.ts';
 import { revertsInOf } from '../read/later-reverts.ts';
 import { mergedSpecs, type RunStore, readerOf } from '../read/run-store.ts';
@@ -105,7 +105,7 @@ export async function describedWork(context: ReadContext, store: RunStore): Prom
   return {
     ...{ goal, run, tasks: marked, verify: [...verify], notices: run.queue?.notices },
     ...(specs.some(({ sandbox }) => sandbox === 'strict') && { isStrict: true }),
-    subjects: await readItemSubjects(context, run, goal),
+    git: await readGitFacts(context, { goal, run, tasks: marked }),
     rejectedPulls: await readRejectedPulls(goal, readers),
     tries: await readDescribedTries(context, [...earlier.map((entry) => entry.run).reverse(), run], marked),
     planning: [run, ...earlier.map((entry) => entry.run)].map((one) => wholeCostOf(one).planning.usage),

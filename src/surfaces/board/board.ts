@@ -11,11 +11,13 @@ import type { Diffstat } from '#domain/task/worktree.ts';
 import { listClosingSections } from '#runs/read/closing-message.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import type { Notice, Overview, Swarm } from '#swarm/port.ts';
+import { type GitFacts, listResultCommits } from '#views/closing/git-facts.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { withItemNames } from '#views/item-names.ts';
 import type { ItemOffer } from '#views/item-offer.ts';
 import { isQueueIdle, queueProblems, queueSummary } from '#views/queue-text.ts';
 import { reportSections } from '#views/report.ts';
+import type { ReportedTask } from '#views/report-row.ts';
 import { requestName } from '#views/request-name.ts';
 import { earlyLandingText, revertedText, workCountsOf } from '#views/run-result.ts';
 import { Cards, costOf } from './cards.ts';
@@ -36,6 +38,8 @@ export interface BoardSource {
   storedTasks(): Promise<readonly TaskJson[]>;
   /** Titles from the prompts of tasks, by id. It needs no running swarm either. */
   titles(ids: readonly string[]): Promise<ReadonlyMap<string, string>>;
+  /** What the closing message of a stopped backlog takes from git. */
+  gitFacts(run: RunJson, tasks: readonly ReportedTask[]): Promise<GitFacts>;
   /** Runs git in the worktree of a task. Undefined if that is not on this machine. */
   diffstat(id: string): Promise<Diffstat | undefined>;
 }
@@ -93,6 +97,8 @@ export class Board {
   #foot: Foot;
   /** The run's record as of the latest listing; undefined for the default run. */
   #run: RunJson | undefined;
+  /** The latest answer of git, and the ids of the commits that it was asked about. */
+  #git: { readonly commits: string; readonly facts?: GitFacts | undefined } = { commits: '' };
   /** Notices received during a reload, to be applied again after it; undefined if no reload is running. */
   #buffered: Extract<Notice, { readonly type: 'applied' }>[] | undefined;
   #cancelRetry: (() => void) | undefined;
@@ -139,7 +145,7 @@ export class Board {
       goalHeadline(run.goal, tasks),
       reportSections(run.goal, tasks, { run, notices: run.queue?.notices }),
     ];
-    const message = listClosingSections(run, tasks);
+    const message = listClosingSections(run, tasks, this.#git.facts);
     const goal = {
       ...present({ headline, text: withItemNames(run.goal?.text ?? '', run.goal?.items) || undefined }),
       sections,
@@ -148,6 +154,7 @@ export class Board {
     this.#setFoot({ runs, goal, ended: outcomeOf(run), ...footFieldsOf(run) });
     if (this.#options.source.live === undefined) this.#showDisconnected();
     void this.#readTitles();
+    if (message.length > 0) void this.#readGitFacts(run, tasks);
     this.#scheduleFlush();
   }
 
@@ -236,6 +243,17 @@ export class Board {
     for (const id of ids) this.cards.recordTitle(id, titles.get(id) ?? '');
     this.#scheduleFlush();
   });
+
+  /** Asks git once for each set of commits, and then shows the message again. */
+  async #readGitFacts(run: RunJson, tasks: readonly ReportedTask[]): Promise<void> {
+    const commits = listResultCommits(run.goal?.items ?? [], tasks).join();
+    if (commits === this.#git.commits) return;
+    this.#git = { commits };
+    const facts = await this.#options.source.gitFacts(run, tasks).catch((error: Error) => this.#skipDetail(error));
+    if (commits !== this.#git.commits || this.#isClosed) return;
+    this.#git = { commits, facts };
+    this.showRuns(this.#foot.runs, this.#run);
+  }
 
   /** The queue of a stopped run still shows a failing base, and the work that waits. */
   #showDisconnected(): void {

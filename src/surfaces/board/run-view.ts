@@ -1,11 +1,13 @@
 /** One run on the board: read through its swarm while that is up, and from its log otherwise. */
 import { ifCode, SwarmError } from '#base/errors/errors.ts';
 import type { SwarmFolder } from '#base/state/state-layout.ts';
+import type { RunJson } from '#domain/run/run.ts';
 import type { TaskDetail, TaskJson } from '#domain/task/task.ts';
 import { fullIdOf, splitTaskId } from '#domain/task/task-id.ts';
 import type { Diffstat } from '#domain/task/worktree.ts';
 import { Project } from '#runs/project/project.ts';
 import type { Run, Subscription } from '#runs/project/run.ts';
+import { readGitFacts } from '#runs/read/git-facts.ts';
 import { titlesOf } from '#runs/read/task-titles.ts';
 import type { RunChange } from '#runs/read/watch.ts';
 import type { RunContext } from '#runs/record/context.ts';
@@ -14,6 +16,8 @@ import { fetchClusterStatus } from '#swarm/client/fetch-status.ts';
 import type { ClusterStatus } from '#swarm/client/status.ts';
 import { outlineOf } from '#swarm/data-dir/discovery.ts';
 import type { Notice, Swarm } from '#swarm/port.ts';
+import type { GitFacts } from '#views/closing/git-facts.ts';
+import type { ReportedTask } from '#views/report-row.ts';
 import { Board, type BoardSource } from './board.ts';
 import { readTaskChanges } from './changes.ts';
 
@@ -122,6 +126,10 @@ export class RunView implements ShownRun, BoardSource {
 
   titles(ids: readonly string[]): Promise<ReadonlyMap<string, string>> {
     return titlesOf(ids, async (id) => this.live?.query({ kind: 'task', id }) ?? this.#place?.run?.task(id));
+  }
+
+  gitFacts(run: RunJson, tasks: readonly ReportedTask[]): Promise<GitFacts> {
+    return readGitFacts(this.#options.context, { run, tasks });
   }
 
   async diffstat(id: string): Promise<Diffstat | undefined> {

@@ -17,7 +17,7 @@ import { readDelay } from '#runs/inspect/timing/delays.ts';
 import { agentFilesOfRun, reportFoundFiles } from '#runs/prepare/agent-files.ts';
 import type { PlannedRun } from '#runs/prepare/plan.ts';
 import { Project } from '#runs/project/project.ts';
-import { readItemSubjects } from '#runs/read/closing-message.ts';
+import { readGitFacts } from '#runs/read/git-facts.ts';
 import { publicRun } from '#runs/read/public-run.ts';
 import type { RunContext } from '#runs/record/context.ts';
 import type { RunEvent } from '#runs/record/events.ts';
@@ -172,7 +172,7 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
   const options = {
     command: ownCommand(),
     delay: readDelay(context.project.state, report.run, report.tasks),
-    subjects: await readItemSubjects(context, report.run),
+    git: await readGitFacts(context, report),
     showsCluster: logFilter(flags, context.project).showsCluster,
     ...screenOptions(flags),
   };
@@ -190,7 +190,7 @@ async function printReport(report: RunReport, { context, flags }: Invocation): P
     // The directory of an earlier `--report` may have moved with the repository, and must not be created again.
     if (flags.report === undefined) checkReportFile(reportFile);
     const filter = await openFilter();
-    writeWhole(reportFile, runPage(filter({ ...report, name: basename(file ?? id) })), 0o644);
+    writeWhole(reportFile, runPage(filter({ ...report, git: options.git, name: basename(file ?? id) })), 0o644);
     if (!flags.json) printLine(`report: ${reportFile}`);
   } catch (error) {
     if (flags.report !== undefined) throw error;

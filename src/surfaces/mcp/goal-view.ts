@@ -6,6 +6,7 @@ import { bySeverity, type Finding, isOpenFinding, needsRepair } from '#domain/fi
 import type { RunJson } from '#domain/run/run.ts';
 import type { TaskJson } from '#domain/task/task.ts';
 import { listClosingSections } from '#runs/read/closing-message.ts';
+import type { GitFacts } from '#views/closing/git-facts.ts';
 import { witnessName } from '#views/finding-text.ts';
 import { goalHeadline } from '#views/goal-report.ts';
 import { listResultFindings } from '#views/removed-work.ts';
@@ -18,7 +19,7 @@ const MAX_CRITERIA = 20;
 const MAX_TEXT_CHARS = 300;
 
 /** The fields `message`, `report` and `goal` of `run_status`, the line on the goal, and the lines of the report. */
-export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
+export function goalView(run: RunJson, tasks: readonly TaskJson[], git?: GitFacts) {
   const { goal, id } = run;
   const sections = reportSections(goal, tasks, { run });
   const see = `see "raft-manager runs show ${id} --json"`;
@@ -39,7 +40,7 @@ export function goalView(run: RunJson, tasks: readonly TaskJson[]) {
       return rows.length === 0 ? [] : [[key, [...rows, ...more]] as const];
     },
   );
-  const message = listClosingSections(run, tasks).map(({ heading, items: rows }) => ({
+  const message = listClosingSections(run, tasks, git).map(({ heading, items: rows }) => ({
     heading,
     items: rows.map(({ notes = [], text }) => [text, ...notes].join(' | ')),
   }));

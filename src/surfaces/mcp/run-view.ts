@@ -16,6 +16,7 @@ import { withVersion } from '#domain/task/version.ts';
 import { thenFollow } from '#runs/read/following.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
+import type { GitFacts } from '#views/closing/git-facts.ts';
 import { evidenceLines } from '#views/evidence-text.ts';
 import { followSummary } from '#views/follow.ts';
 import { incidentFacts } from '#views/incidents.ts';
@@ -42,6 +43,7 @@ const MAX_EVIDENCE_CHARS = 200;
 
 export interface RunSnapshot {
   readonly timing?: RunTiming;
+  readonly git?: GitFacts | undefined;
   readonly run: RunJson;
   /** The run's tasks, with bare ids. */
   readonly tasks: readonly TaskJson[];
@@ -61,7 +63,7 @@ export function listAnswer(runs: readonly RunJson[]) {
   return withInterruptions({ data, text: [...lines, `Next: ${next}`].join('\n') }, shown);
 }
 
-export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, warnings: readonly string[]) {
+export function runAnswer({ after, cursor, git, run, tasks, timing }: RunSnapshot, warnings: readonly string[]) {
   const needsReview = (task: TaskJson): boolean => run.state !== 'cancelled' && waitsForPerson(task, 'run');
   const isChanged = ({ changedIndex = 0, state }: TaskJson) => isSettled(state) && changedIndex > (after ?? cursor);
   const rank = (task: TaskJson) => (needsReview(task) ? 2 : Number(tasks.length > MAX_TASKS && isChanged(task)));
@@ -74,7 +76,7 @@ export function runAnswer({ after, cursor, run, tasks, timing }: RunSnapshot, wa
   const rows = shown.map(rowFor);
   const changed = after === undefined ? undefined : shown.filter(isChanged).map(({ id }) => `${run.id}/${id}`);
   const next = newsForUser(run) + nextStep(run, { cursor, pending: shown.find(needsReview) });
-  const goal = goalView(run, tasks);
+  const goal = goalView(run, tasks, git);
   const follow = run.follow && followRow(run.follow);
   const queue = [run.queue ?? null].find(isQueueNotable);
   const incidents = incidentsOf(run);

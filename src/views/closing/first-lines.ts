@@ -1,80 +1,76 @@
-/** The first lines of the closing message: what is done, where it is, and what has verified it. */
+/** The first lines of the closing message: what is done, where it is, and what the reader must not overlook. */
 
 import { counted } from '#base/values/text.ts';
 import { type ItemJson, isOutOfTime } from '#domain/item/item.ts';
 import { hasState, type ItemState, isClaimed } from '#domain/item/item-state.ts';
 import { listItemsElsewhere } from '#domain/item/later-outcomes.ts';
-import { summarizeEvidence, type VerifiedGroup } from '../evidence-summary.ts';
-import { commandText, countPassed, countUnpassed } from '../evidence-text.ts';
-import { nameItem } from '../item-names.ts';
+import { summarizeEvidence } from '../evidence-summary.ts';
 import type { ReportedItem } from '../item-report.ts';
 import type { Report } from '../report-facts.ts';
 import { isCheckedEarlier } from '../run-result.ts';
+import { type GitFacts, listResultCommits } from './git-facts.ts';
 import type { ItemMarkup } from './names.ts';
+import { listRemarks } from './remarks.ts';
 
 const OUT_OF_TIME = 'left for the next night, because the time limit was reached';
 
 /** `place` says where the commits are, as the end of the first sentence. */
-export function listFirstLines(report: Report, place: string, markup: ItemMarkup): readonly string[] {
-  const { goal } = report;
-  const { acceptedBy, isInRepair, items = [] } = goal ?? {};
+export function listFirstLines(
+  report: Report,
+  { git, place }: { readonly git: GitFacts; readonly place: string },
+  markup: ItemMarkup,
+): readonly string[] {
+  const items = report.items.map(({ item }) => item);
   const select = (has: (one: ReportedItem) => boolean) => report.items.filter(has).map(({ item }) => item);
-  const waiting = select(({ needsUser }) => needsUser);
-  const dismissed = select(({ isDismissed }) => isDismissed);
   const inState = (...states: readonly ItemState['is'][]) =>
     select(({ item, needsUser }) => hasState(item, ...states) && !needsUser);
   const done = inState('done');
-  const commits = new Set(
-    done.flatMap((item) => [...(item.commits ?? []), ...(item.needs ?? [])].map(({ commit }) => commit)),
-  ).size;
-  const count = `${done.length} of ${counted(items.length, 'issue')} ${done.length === 1 || items.length === 1 ? 'is' : 'are'} done`;
-  const say = (some: readonly ItemJson[], one: string, several = one): readonly string[] =>
-    some.length === 0 ? [] : [`${markup.items(some)} ${some.length === 1 ? one : several}.`];
+  const commits = listResultCommits(items, report.tasks).reduce(
+    (sum, id) => sum + (git.commits.get(id)?.count ?? 1),
+    0,
+  );
+  const first = `${done.length} of ${counted(items.length, 'issue')} ${done.length === 1 || items.length === 1 ? 'is' : 'are'} done`;
+  const say = (
+    some: readonly ItemJson[],
+    one: string,
+    several = one,
+    subject = markup.items(some),
+  ): readonly string[] => (some.length === 0 ? [] : [`${subject} ${some.length === 1 ? one : several}.`]);
+  // These two have sections that name them.
+  const [waiting, needless] = [select(({ needsUser }) => needsUser), inState('duplicate', 'no-change')];
   const others = [
-    ...say(waiting, 'needs you', 'need you'),
-    ...say(dismissed, 'is no longer wanted', 'are no longer wanted'),
+    ...say(waiting, 'needs you', 'need you', String(waiting.length)),
+    ...say(needless, 'can be closed', 'can be closed', String(needless.length)),
+    ...say(
+      select(({ isDismissed }) => isDismissed),
+      'is no longer wanted',
+      'are no longer wanted',
+    ),
     ...say(inState('unmet', 'to-take-out'), 'is not done', 'are not done'),
     ...say(inState('left-out').filter(isOutOfTime), `is ${OUT_OF_TIME}`, `are ${OUT_OF_TIME}`),
     ...say(inState('pending'), 'is unfinished', 'are unfinished'),
     ...say(inState('reverted'), 'was reverted', 'were reverted'),
-    ...listSharing(report).flatMap((some) => say(some, 'share a commit')),
-    ...done.flatMap((item) => {
-      const needed = items.filter(({ id }) => item.needs?.some((one) => one.item === id));
-      return needed.length === 0 ? [] : say([item], `needs ${markup.items(needed)}`);
-    }),
-    ...inState('duplicate').flatMap((item) =>
-      say([item], `is a duplicate${item.of ? ` of ${markup.text(nameItem(item.of, items))}` : ''}`),
-    ),
-    ...say(inState('no-change'), 'needed no work and can be closed'),
   ];
+  const where = commits === 0 || done.length === 0 ? '.' : `, in ${counted(commits, 'commit')}${place}`;
+  return [first + where, others.join(' '), ...listWarnings(report, markup)].filter(Boolean);
+}
+
+function listWarnings({ facts, goal, tasks }: Report, markup: ItemMarkup): readonly string[] {
+  const { acceptedBy, isInRepair, items = [] } = goal ?? {};
+  const risks = listRemarks(facts).filter(({ topic }) => topic === 'new-risk');
+  const verb = risks.every(({ isSuspected }) => isSuspected) ? 'may add' : 'adds';
+  const later = listItemsElsewhere(items, tasks);
   const doubts = [
     items.some(isClaimed) && 'The agents claim these outcomes, and no tester has confirmed them.',
     isCheckedEarlier(goal) && 'The result has changed since the tester saw it.',
     isInRepair && 'A repair is in progress.',
     acceptedBy && `${markup.text(acceptedBy)} has accepted the result as it is.`,
-  ].filter(Boolean);
-  const groups = done.length === 0 ? [] : summarizeEvidence(report.tasks).verified;
-  const verified = groups.map((group) => `${markup.code(commandText(group.command))} passes${describeCounts(group)}.`);
-  const unverified =
-    report.facts.some(({ kind }) => kind === 'unverified') &&
-    `${groups.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`;
-  const later = [...Map.groupBy(listItemsElsewhere(items, report.tasks), ({ run = '' }) => run)].map(
-    ([run, some]) => `run ${markup.text(run)} (${markup.items(some)})`,
-  );
-  const scope = later.length > 0 && `The tests and the cost here leave out the later ${later.join(' and ')}.`;
-  const first = commits === 0 ? `${count}.` : `${count}, in ${counted(commits, 'commit')}${place}`;
-  return [first, others.join(' '), ...verified, unverified || '', scope || '', doubts.join(' ')].filter(Boolean);
-}
-
-/** The groups of items that share a commit, each once. */
-function listSharing({ facts }: Report): readonly (readonly ItemJson[])[] {
-  const groups = facts.filter(({ kind }) => kind === 'shared-commit').map(({ items }) => items);
-  return [...new Map(groups.map((group) => [group.map(({ id }) => id).join(), group])).values()];
-}
-
-function describeCounts({ after, before }: VerifiedGroup): string {
-  if (after === undefined) return ', by its exit code';
-  const growth = before === undefined || after.packages !== undefined ? 0 : after.passed - before.passed;
-  const change = growth === 0 ? [] : [`${Math.abs(growth)} ${growth > 0 ? 'more' : 'fewer'} than before`];
-  return `: ${[countPassed(after), ...change, ...countUnpassed(after)].join(', ')}`;
+  ];
+  return [
+    risks.length > 0 && `${markup.strong('Warning:')} the work ${verb} a risk to security. See "Security" below.`,
+    facts.some(({ kind }) => kind === 'unverified') &&
+      `${summarizeEvidence(tasks).verified.length === 0 ? 'The' : 'A part of the'} work is not verified: no verify command was set.`,
+    later.length > 0 && `The tests and the cost here leave out the later work on ${markup.items(later)}.`,
+    doubts.filter(Boolean).join(' '),
+  ].flatMap((line) => line || []);
 }

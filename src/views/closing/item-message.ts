@@ -8,10 +8,13 @@ import type { ItemPull } from '#domain/item/pulls.ts';
 import { countsText } from '../evidence-text.ts';
 import type { Markup } from '../markup.ts';
 import { proofText } from '../proof-text.ts';
-import type { Report } from '../report-facts.ts';
-import { type ClosingMessage, formatRemark, listFactSections, placeFact, toLists } from './message.ts';
+import type { Fact, Report } from '../report-facts.ts';
+import { isShownByGit, listShownCommits } from './commit-rows.ts';
+import { type GitFacts, NO_GIT_FACTS } from './git-facts.ts';
+import type { ClosingMessage } from './message.ts';
 import { type ItemMarkup, toItemMarkup } from './names.ts';
 import { chooseRows, listRemarks } from './remarks.ts';
+import { toLists, writeRiskSections } from './sections.ts';
 import { listIssueRows } from './table.ts';
 
 /** A pull request of items, with the messages of its commits by the ids that they have in the result. */
@@ -23,25 +26,35 @@ const MAX_BODY_CHARS = 1_200;
 const MAX_EVIDENCE_CHARS = 300;
 const TRAILERS = /^(?:[\w-]+: .*\n?)+$/;
 
-export function writeItemMessage(report: Report, pull: DescribedPull, given: Markup): ClosingMessage {
+export function writeItemMessage(
+  report: Report,
+  { git = NO_GIT_FACTS, pull }: { readonly git?: GitFacts | undefined; readonly pull: DescribedPull },
+  given: Markup,
+): ClosingMessage {
   const { facts, tasks } = report;
-  const all = report.items.map(({ item }) => item);
-  const markup = toItemMarkup(given, all);
+  const markup = toItemMarkup(given, report);
   // What the run has landed or waits for is no concern of this pull request.
   const items = report.items.flatMap((one) =>
     pull.items.includes(one.item.id) ? { ...one, hasLandedEarly: false, wait: undefined } : [],
   );
   const own = facts.filter((fact) => listRemarks([fact])[0]?.items.some((id) => pull.items.includes(id)));
-  const { minor, rows } = chooseRows(own, tasks);
   const unnamed = listRemarks(facts).filter((one) => one.items.length === 0 && !one.isMinor && one.topic !== 'older');
   const done = items.flatMap(({ item }) => (hasState(item, 'done') ? item : []));
   const authors = tasks.filter((task) => listMergedCommits(task).some((id) => pull.messages.has(id)));
-  const tests = listChecks(done, { markup, tasks: authors }).map((text) => ['tests', text] as const);
-  const ofAuthors = facts.flatMap((fact) =>
-    'task' in fact && authors.some((task) => task === fact.task) ? placeFact(fact, markup) : [],
+  const all = listShownCommits(report, git);
+  const isOfAuthors = (fact: Fact): boolean => 'task' in fact && authors.some((task) => task === fact.task);
+  const { notes, sections } = writeRiskSections(
+    {
+      report,
+      // A change of tests that git shows in the commit of another item is no concern of this one.
+      facts: facts.filter((fact) => fact.kind === 'unchecked-ci' || (isOfAuthors(fact) && !isShownByGit(fact, all))),
+      remarks: chooseRows(own, tasks),
+      commits: all.filter(({ id }) => pull.messages.has(id)),
+      unrunScripts: git.scripts.unrun,
+    },
+    markup,
   );
   const others = `The night also has ${counted(unnamed.length, 'finding')} about no single issue; see ${markup.command('raft-manager runs show')}.`;
-  const subjects = new Map([...pull.messages].map(([id, message]) => [id, message.split('\n', 1).join('')]));
   return {
     firstLines: [
       ...done.map((item) => `${markup.items([item])}: ${given.text(item.title)}`),
@@ -49,12 +62,14 @@ export function writeItemMessage(report: Report, pull: DescribedPull, given: Mar
         markup.text,
       ),
     ],
-    lists: toLists([
-      ...listFactSections(rows, [...tests, ...ofAuthors], { items: all, markup }),
+    table: listIssueRows(items, { git, pulls: [pull], report }),
+    otherCommits: [],
+    lists: toLists(sections),
+    lastLists: toLists([
+      ['How it was checked', listChecks(done, { markup, tasks: authors })],
       ['', unnamed.length === 0 ? [] : [others]],
     ]),
-    notes: minor.map((row) => formatRemark(row, { items: all, markup })),
-    table: listIssueRows(items, { items: all, pulls: [pull], subjects }),
+    notes,
   };
 }
 

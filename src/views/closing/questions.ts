@@ -1,4 +1,4 @@
-/** The sections of the closing message about what gets no further without the user. */
+/** The sections of the closing message about what the user must do. */
 
 import { oneLine } from '#base/values/text.ts';
 import { ACCEPTING_ANSWER, type ItemJson, isOutOfTime } from '#domain/item/item.ts';
@@ -6,21 +6,21 @@ import { hasState, itemState, takesFollowUp } from '#domain/item/item-state.ts';
 import { formatItemArgument } from '../item-names.ts';
 import type { Report } from '../report-facts.ts';
 import type { ReportRow } from '../report-row.ts';
-import type { ItemMarkup } from './names.ts';
+import { type ItemMarkup, nameWork } from './names.ts';
 
 const MAX_SENTENCES = 3;
+/** The most items of one row that have their titles. */
+const MAX_TITLES = 3;
 
 /** One row for each thing that is waited for, with its items and its command. */
 export function listWaitRows({ items, taskWaits }: Report, markup: ItemMarkup): readonly ReportRow[] {
   const waits = [...items.flatMap(({ wait }) => wait ?? []), ...taskWaits];
-  return [...new Map(waits.map((wait) => [wait.command, wait])).values()].map(({ command, purpose, reason, task }) => {
-    const names = items.flatMap(({ item, wait }) =>
-      wait?.command === command ? `${markup.items([item])} (${markup.text(item.title)})` : [],
-    );
-    const verb = `${names.join(', ')} ${names.length === 1 ? 'waits' : 'wait'}`;
-    // The reason of a task begins with its id.
-    const start = names.length === 0 ? 'Task ' : `${verb}${task ? ' for task ' : ': '}`;
-    return { text: start + markup.text(reason), notes: [`${purpose}: ${markup.command(command)}`] };
+  return [...new Map(waits.map((wait) => [wait.command, wait])).values()].map(({ cause, command, purpose, task }) => {
+    const waiting = items.flatMap(({ item, wait }) => (wait?.command === command ? item : []));
+    const titled = waiting.map((item) => `${markup.items([item])} (${markup.text(item.title)})`);
+    const names = waiting.length > MAX_TITLES ? markup.items(waiting) : titled.join(', ');
+    const subject = names || markup.text(task ? nameWork(task, { items }) : '');
+    return { text: `${subject}: ${markup.text(cause)}`, notes: [`${purpose}: ${markup.command(command)}`] };
   });
 }
 
@@ -51,6 +51,17 @@ export function listQuestions(
     rows,
     advice: [`${verb}${items.length > 1 ? ', for example' : ''}: ${command(first, '"ANSWER"')}`, ...acceptances],
   };
+}
+
+/** One row for each item that has needed no work of its own. */
+export function listClosable({ items }: Report, markup: ItemMarkup): readonly string[] {
+  return items.flatMap(({ item }) => {
+    if (!hasState(item, 'duplicate', 'no-change')) return [];
+    const original = markup.items(items.flatMap((other) => (other.item.id === item.of ? other.item : [])));
+    const outcome = hasState(item, 'duplicate') ? `is a duplicate${original && ` of ${original}`}` : 'needs no change';
+    const said = item.reason ?? item.evidence;
+    return `${markup.items([item])} ${outcome}${said ? `: ${markup.text(said)}` : '.'}`;
+  });
 }
 
 /** Shortens a text to three sentences, and marks the cut. It prefers questions, then recommendations, and keeps their order. */

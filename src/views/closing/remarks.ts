@@ -1,17 +1,22 @@
-/** The remarks of a closing message: the facts whose rows a model may choose and merge, such as findings and changed tests. */
+/** The remarks of a closing message: the facts whose rows a model may choose and merge, such as findings and what was not checked. */
 
 import { sha256Of } from '#base/shell/digest.ts';
-import { asData, listText } from '#base/values/text.ts';
 import type { Finding } from '#domain/findings/finding.ts';
-import type { ItemJson } from '#domain/item/item.ts';
-import type { EarlierTests } from '#domain/task/evidence.ts';
-import { bareId } from '#domain/task/task-id.ts';
 import { findingRating, isSuspected } from '../finding-text.ts';
 import type { Fact } from '../report-facts.ts';
 import type { ReportedTask } from '../report-row.ts';
 
 /** The subjects by which remarks are grouped, in the order in which the message shows them. */
-export const TOPICS = ['new-risk', 'older-risk', 'regression', 'unmet', 'change', 'older', 'tests'] as const;
+export const TOPICS = [
+  'new-risk',
+  'older-risk',
+  'regression',
+  'unmet',
+  'change',
+  'older',
+  'tests',
+  'unchecked',
+] as const;
 export type Topic = (typeof TOPICS)[number];
 
 /** A row of the message about remarks. */
@@ -27,15 +32,20 @@ export interface RemarkRow {
 export interface Remark extends RemarkRow {
   /** The kind and severity of a finding. */
   readonly rating?: string;
-  /** The evidence of a finding, or the reason for a changed test. */
+  /** The evidence of a finding, or the reason for a weakened test. */
   readonly detail?: string | undefined;
   /** Whether the message may merely count it. */
   readonly isMinor: boolean;
 }
 
+export interface ChosenRows {
+  readonly rows: readonly RemarkRow[];
+  /** The remarks that are only counted. */
+  readonly minor: readonly Remark[];
+}
+
 /** The most findings that are all shown in their own words, so that no model is asked. */
 const MAX_FEW_FINDINGS = 5;
-const MAX_NAMED_TESTS = 5;
 
 /** The remarks among `facts`, in their order. */
 export function listRemarks(facts: readonly Fact[]): readonly Remark[] {
@@ -54,13 +64,10 @@ export function fingerprintOf({ items, rating, text, topic }: Remark): string {
 }
 
 /**
- * The rows of the message, and the `minor` remarks that are only counted. A row of a digest stands for its remarks while none of
+ * The rows of the message. A row of a digest stands for its remarks while none of
  * them has changed. Any other remark that is not minor has a row in its own words.
  */
-export function chooseRows(
-  facts: readonly Fact[],
-  tasks: readonly ReportedTask[],
-): { readonly rows: readonly RemarkRow[]; readonly minor: readonly Remark[] } {
+export function chooseRows(facts: readonly Fact[], tasks: readonly ReportedTask[]): ChosenRows {
   const left = new Map(listRemarks(facts).map((remark) => [fingerprintOf(remark), remark]));
   const digests = tasks.flatMap(({ digest, runId }) => (digest ? [[runId, digest] as const] : []));
   const latest = new Map(digests.toSorted(([, one], [, other]) => one.verdict - other.verdict));
@@ -91,16 +98,10 @@ function toRemark(fact: Fact): Remark | undefined {
       const rated = { topic: topicOf(finding), isSuspected: isSuspected(finding), rating: findingRating(finding) };
       return { ...note(finding.summary, all), ...rated, detail: finding.evidence };
     }
-    case 'no-second-pass':
-      return note(`Task ${bareId(fact.task.id)} had no second pass: ${fact.reason ?? 'it has not finished'}`, all);
-    case 'changed-tests': {
-      const { task, tests } = fact;
-      return { ...note(describeChangedTests(tests), findOwners(tests.failing, all)), detail: task.result?.testChanges };
-    }
     case 'weakened':
       return { ...note(fact.text), detail: fact.task.result?.testChanges };
     case 'unsearched':
-      return note(`Not tried: ${fact.text}`);
+      return { ...note(fact.text), topic: 'unchecked' };
     default:
       return undefined;
   }
@@ -111,23 +112,4 @@ function topicOf({ about, kind }: Finding): Topic {
   if (kind === 'regression') return 'regression';
   if (kind === 'behavior-change') return 'change';
   return kind === 'older-fault' ? 'older' : 'unmet';
-}
-
-function describeChangedTests({ failing, files, outcome }: EarlierTests): string {
-  const names = (failing.length > 0 ? failing : files).map((name) => asData(name));
-  const start = {
-    failed: 'Tests that would now fail were changed',
-    waived: 'Tests were changed, and their earlier versions were not run',
-    deferred: 'Tests were changed, and their earlier versions have not run yet',
-    reviewed: 'Tests were changed, and a reviewer has accepted that',
-    passed: 'Tests were edited, and their earlier versions still pass',
-  }[outcome];
-  return `${start}: ${listText(names, MAX_NAMED_TESTS)}`;
-}
-
-/** The items whose own tests have these `names`, which may begin with those of their suites. Undefined unless each name has one. */
-function findOwners(names: readonly string[], items: readonly ItemJson[]): readonly ItemJson[] | undefined {
-  const owners = names.map((name) => items.filter(({ tests }) => tests?.names.some((own) => name.endsWith(own))));
-  const isKnown = owners.length > 0 && owners.every(({ length }) => length > 0);
-  return isKnown ? items.filter((item) => owners.flat().includes(item)) : undefined;
 }

@@ -133,7 +133,8 @@ test("agents get what a reader sees of labelled strangers' issues, and what chan
     '#2 has lost the label "ready"; it has changed: its title or body was edited; it has a new comment by me',
     '#3 was closed as not planned',
   ]);
-  expect(stdout).toMatch(/#2 and #3 are no longer wanted.*Issues on GitHub.*closed as not planned\n\nDetails/s);
+  expect(stdout).toMatch(/#2 and #3 are no longer wanted.*Issues on GitHub.*closed as not planned\n\n/s);
+  expect(stdout).not.toContain('Questions for you');
 });
 
 test("without a sandbox, a stranger's text reaches no agent, and the other issues are planned as usual", async () => {

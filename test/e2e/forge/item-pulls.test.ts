@@ -22,7 +22,7 @@ test('each issue is proposed alone unless it needs another, and is then decided 
   const [{ id }] = await it.runs();
   expect(first.exitCode, first.stderr).toBe(1);
   expect(first.stdout).toMatch(
-    /#101 +https:\S+\/pull\/1 +Add item-101.*There is none for #106.*forbids.*Answer on the issue/s,
+    /There is none for #106.*forbids.*Answer on the issue.*#101 +https:\S+\/pull\/1 +Add item-101/s,
   );
   expect((await project.run(['land', id])).stdout).toContain('pull/4 for #106');
   expect((await project.run(['land', id])).stdout).toContain('no pull request needed a change');

@@ -56,7 +56,7 @@ test.each([
 
   const flags = ['--executor', executor, '--verify', 'true', '--no-review', '--agents', '1', '--pr'];
   const ended = await print('plan', ...source, ...flags, '--run', '--yes');
-  expect(ended).toMatch(/- #103: Paint \(open: The color of #101\?\).*#103 needs you/s);
+  expect(ended).toMatch(/- #103: Paint \(open: The color of #101\?\).*1 needs you.*- #103 \(Paint\)/s);
   const { run } = await backlog.show();
   expect(await print('runs', 'show')).toMatch(/\[duplicate of #101\] #104: Welcome/);
   expect(await print('status')).toContain('1 open item: #103');

@@ -5,8 +5,9 @@ import { listDescribedTries } from '#integrations/pull-request/described-tries.t
 import { bodyOf } from '#integrations/pull-request/description.ts';
 import { writeDueDigest } from '#runs/host/digest.ts';
 import { closingMessageOf } from '#runs/read/closing-message.ts';
-import { listIssueRows } from '#views/closing/table.ts';
-import { deriveReport } from '#views/report-facts.ts';
+import { runPage } from '#surfaces/cli/view/run-page.ts';
+import { reportLines } from '#surfaces/cli/view/run-report.ts';
+import { runAnswer } from '#surfaces/mcp/run-view.ts';
 import { BacklogLog } from '../../support/domain/backlog-log.ts';
 
 const CONCERNS = [
@@ -25,10 +26,14 @@ function checked(concerns = CONCERNS, verdicts = {}): BacklogLog {
   return log;
 }
 
-const listsOf = (log: BacklogLog, tasks = log.tasks) =>
-  Object.fromEntries(
-    closingMessageOf(log.run('r'), tasks).lists.map(({ heading, items }) => [heading, items.map(({ text }) => text)]),
+/** The rows of each section. Those of all paragraphs are under the empty heading. */
+function listsOf(log: BacklogLog, tasks = log.tasks) {
+  const { lastLists, lists } = closingMessageOf(log.run('r'), tasks);
+  const groups = Map.groupBy([...lists, ...lastLists], ({ heading }) => heading);
+  return Object.fromEntries(
+    [...groups].map(([heading, some]) => [heading, some.flatMap(({ items }) => items.map(({ text }) => text))]),
   );
+}
 
 const bodyFor = (log: BacklogLog, more = {}, before = '') =>
   bodyOf({ goal: log.goal, run: log.run('r'), tasks: log.tasks, verify: [], ...more }, 'acme/app', before);
@@ -62,31 +67,166 @@ const merging = (id) => ({
   },
 });
 
-test('the table describes an item by its own commit, not by groundwork that it shares', () => {
-  const commits = { a: ['ground', 'pair'], b: ['ground', 'own b', 'repair b'], c: ['pair', 'own c'], d: ['ground'] };
-  const items = Object.entries(commits).map(([id, ids]) => ({
-    ...{ id, title: id, state: 'done', tasks: ['t'] },
-    commits: ids.map((commit) => ({ commit, task: 't' })),
+const RUN = 'plan-0110-0601-096822';
+const [ONE, TWO, GROUND] = ['1', '2', '3'].map((digit) => digit.repeat(40));
+const PARTS = [[ONE, 'i1'], [TWO, 'i2'], [GROUND]].map(([commit, ...items]) => ({ commit, items }));
+const EVIDENCE = { approvals: [], holds: [], reviews: [] };
+const REVIEWED = { outcome: 'reviewed', files: ['a.test.js'], failing: [] };
+const SLUG = { kind: 'moved', file: 'a.test.js', from: 'valid', to: 'invalid' };
+const CALL = `expect(total(${'price, '.repeat(12)}tax)).toBe`;
+const GIT = {
+  scripts: { run: ['build'], unrun: ['lint'] },
+  commits: new Map(
+    Object.entries({
+      [ONE]: { breaking: ['codes are lower case'], testChanges: ["'A'", "'B'"].map((before) => ({ ...SLUG, before })) },
+      [TWO]: {
+        subject: 'feat: add shipping (#2)',
+        testChanges: [{ kind: 'replaced', file: 'b.test.js', before: `${CALL}(3)`, after: `${CALL}(8)` }],
+      },
+      [GROUND]: { subject: `refactor: ${'share a helper, '.repeat(9)}` },
+    }).map(([id, facts]) => [id, { subject: '', count: 1, breaking: [], testChanges: [], ...facts }]),
+  ),
+};
+
+/** A night with every kind of row. `author` changes the task that has done its items. */
+function night(author = {}) {
+  const log = checked([CONCERNS[0], '[regression, low] i2: `total([])` threw.']);
+  const { goal, ...run } = log.run('r');
+  const [one, two, ...others] = goal.items;
+  const done = [one, two].map((item, at) => ({
+    ...{ ...item, commits: [{ commit: PARTS[at].commit, task: 'a' }] },
+    tests: { outcome: at === 0 ? 'fail-without' : 'absent', names: [] },
   }));
-  const subjects = new Map(Object.values(commits).flatMap((ids) => ids.map((id) => [id, id])));
-  const rows = listIssueRows(deriveReport({ criteria: [], items }, []).items, { subjects });
-  expect(rows.map(({ change }) => change)).toEqual(['pair', 'own b', 'own c', 'ground']);
+  const waiting = { id: 'i5', title: 'No hook', source: 'acme/app#5', state: 'pending', tasks: ['hook'] };
+  const [a, tester] = log.tasks.map((task) => ({ ...task, id: task.id.slice('r/'.length), runId: RUN }));
+  const verification = { command: 'npm test', batchSize: 1, tests: { passed: 9, failed: 0, skipped: 0 } };
+  const secondPass = { state: 'done', authorCommit: ONE, commit: ONE, notSearched: 'The browser bundles.' };
+  const reason = `coder-2 may not write /home/ann/app.worktrees/${RUN}/hook/.claude/settings.json for task hook in run ${RUN}`;
+  const parked = {
+    state: 'parked',
+    merged: false,
+    isPrompt: true,
+    code: 'PERMISSION_DENIED',
+    agent: 'coder-2',
+    reason,
+  };
+  return {
+    run: {
+      ...{ ...run, id: RUN, state: 'needs-review', result: { into: 'main' } },
+      goal: { ...goal, items: [...done, ...others, waiting], uncheckedCi: '"make e2e", which CI runs' },
+    },
+    tasks: [
+      { ...a, parts: PARTS, secondPass, evidence: { ...EVIDENCE, verification, earlierTests: REVIEWED }, ...author },
+      { ...a, ...parked, id: 'hook', commit: null, result: undefined, findingReports: [] },
+      { ...tester, findingReports: [{ id: 'a#2', index: 999, role: 'tester', is: 'repaired' }] },
+    ],
+    durationMs: 0,
+  };
+}
+
+const printed = (report, git = GIT) => reportLines(report, { command: 'raft-manager', git, rows: 40 }).join('\n');
+
+test('the message has the questions, the risks and the work, in 100 columns and without names of ours', () => {
+  expect(printed(night())).toMatchInlineSnapshot(`
+    "2 of 5 issues are done, in 3 commits on the local branch main.
+    2 need you. 1 can be closed.
+    Warning: the work may add a risk to security. See "Security" below.
+
+    Questions for you
+      - #3 (Title of #3): Red or blue?
+      - #5 (No hook): an agent may not write .claude/settings.json for the work on #5 in this run
+        to continue after that: raft-manager task answer plan-0110-0601-096822/hook "TEXT"
+
+    Answer on the issue, or at once: raft-manager task follow-up plan-0110-0601-096822/3 "ANSWER"
+
+    Can be closed
+      - #4 is a duplicate of #2: ran #4
+
+    Security
+      - New with #1 (suspected): A long code takes seconds.
+
+    For the release notes
+      - #1 (breaking): codes are lower case
+        Changed in \`a.test.js\`: \`'A'\` and \`'B'\` moved from \`valid\` to \`invalid\`.
+
+    Existing tests that were changed
+      - #2, in \`b.test.js\`: \`… price, price, price, price, tax)).toBe(3)\` is now
+        \`… price, price, price, price, tax)).toBe(8)\`.
+
+    Not checked: the script \`lint\`; "make e2e", which CI runs; the browser bundles.
+
+    Done
+      ISSUE   COMMIT    CHANGE
+      #1      11111111  Title of i1
+      #2, #4  22222222  feat: add shipping
+      -       33333333  refactor: share a helper, share a helper, share a helper, share a helper, share…
+
+    How it was checked
+      - \`npm test\` passes, including \`build\`: 9 tests.
+      - The tests for #1 fail without the change.
+      - There are no tests for #2.
+      - An agent that wrote none of the code has tried each finished issue, and found it met.
+
+    Found and repaired
+      - #2: \`total([])\` threw.
+
+    Details: raft-manager runs show plan-0110-0601-096822
+    to close the fixed issues after a push: echo 1 2 | xargs -n 1 gh issue close --repo=acme/app
+
+    next: raft-manager review"
+  `);
 });
 
-test('the count of commits includes groundwork, and tests that a reviewer has let change are no small note', () => {
-  const log = checked([]);
-  const run = log.run('r');
-  const own = (id) => ({ commits: [{ commit: id, task: 'a' }], needs: [{ commit: 'ground', task: 'a' }] });
-  const items = run.goal.items.map((item) => (item.state === 'done' ? { ...item, ...own(item.id) } : item));
-  const evidence = {
-    approvals: [],
-    holds: [],
-    reviews: [],
-    earlierTests: { outcome: 'reviewed', files: ['a.test.js'], failing: [] },
-  };
-  const tasks = log.tasks.map((task, at) => (at === 0 ? { ...task, evidence } : task));
-  const message = JSON.stringify(closingMessageOf({ ...run, goal: { ...run.goal, items } }, tasks));
-  expect(message).toMatch(/2 of \d issues are done, in 3 commits.*a reviewer has accepted that/);
+test.each(
+  Object.entries({
+    mcp: (report) => runAnswer({ ...report, cursor: 1, git: GIT }, []).text,
+    page: (report) => runPage({ ...report, git: GIT, name: 'plan' }),
+    'pull request': ({ run, tasks }) => bodyOf({ git: GIT, goal: run.goal, run, tasks, verify: [] }, 'acme/app'),
+  }),
+)('%s has what the commits show', (_name, render) => {
+  expect(render(night())).toMatch(
+    /in 3 commits.*Questions for you.*Security.*\(breaking\).*moved from.*toBe\(8\).*Not checked.*lint/s,
+  );
+});
+
+test('a commit that a fold has removed is not counted, and one that a merge brings is', () => {
+  const parts = PARTS.with(2, { ...PARTS[2], isRemoved: true });
+  const commits = new Map([[ONE, { ...GIT.commits.get(ONE), count: 4 }]]);
+  expect(printed(night({ parts }), { ...GIT, commits })).toContain('in 5 commits');
+});
+
+test('an edit of tests whose earlier versions still pass is no changed expectation', () => {
+  const evidence = { ...EVIDENCE, earlierTests: { ...REVIEWED, outcome: 'passed' } };
+  expect(printed(night({ evidence }))).not.toContain('test.js');
+  const holds = [{ kind: 'weakened', text: 'an assertion is looser' }];
+  expect(printed(night({ evidence: { ...evidence, holds } }))).toContain('b.test.js');
+});
+
+test('changed tests that git does not show are named', () => {
+  expect(printed(night(), { ...GIT, commits: new Map() })).toContain('a reviewer has accepted that: `a.test.js`');
+});
+
+test('a commit that is reverted is no breaking change', () => {
+  const { run, ...report } = night();
+  const items = run.goal.items.with(0, { ...run.goal.items[0], state: 'reverted' });
+  expect(printed({ ...report, run: { ...run, goal: { ...run.goal, items } } })).not.toMatch(/breaking|moved from/);
+});
+
+test.each([
+  { outcomes: 'ffff', says: ['The tests for all 4 issues fail without the change.'] },
+  {
+    outcomes: 'fffaf',
+    says: ['There are no tests for #4.', 'The tests for the other 4 issues fail without the change.'],
+  },
+  { outcomes: 'ffff-', says: ['The tests for #1, #2, #3 and #4 fail without the change.'] },
+])('what the tests $outcomes prove is said once', ({ outcomes, says }) => {
+  const { run, tasks } = night();
+  const items = [...outcomes].map((letter, at) => ({
+    ...{ id: `item-${at + 1}`, title: '', state: 'done', tasks: [] },
+    ...(letter !== '-' && { tests: { outcome: letter === 'f' ? 'fail-without' : 'absent', names: [] } }),
+  }));
+  const [{ items: rows }] = closingMessageOf({ ...run, goal: { ...run.goal, items } }, tasks).lastLists;
+  expect(rows.slice(1).map(({ text }) => text)).toEqual(says);
 });
 
 test('without a digest, the sections have the words of the findings, and the minor ones are counted', () => {
@@ -101,8 +241,11 @@ test('without a digest, the sections have the words of the findings, and the min
     ],
     'For the release notes': ['#2: Totals include shipping.'],
     'Questions for you': ['#3 (Title of #3): Red or blue?'],
+    'Can be closed': ['#4 is a duplicate of #2: ran #4'],
+    'How it was checked': [expect.stringContaining('has tried each finished issue')],
     '': [
       'Answer on the issue, or at once: raft-manager task follow-up r/3 "ANSWER"',
+      '#1 and #2 share a commit.',
       '2 smaller notes: raft-manager runs show r',
     ],
   });
@@ -115,8 +258,8 @@ test('the rows of a model are written once and paid from the budget, and what it
   expect(listsOf(log)).toMatchObject({
     Security: [expect.stringContaining('A long code'), expect.stringContaining('The receipt')],
     'What worked before and now fails': ['#1 and #2 (suspected): `total()` throws without prices.'],
-    'Older faults': ['Suspected: A tab in a name is dropped.'],
-    '': [expect.anything(), 'Cost: $0.0300. 1 smaller note: raft-manager runs show r'],
+    'Older faults, not fixed': ['Suspected: A tab in a name is dropped.'],
+    '': [expect.anything(), expect.anything(), 'Cost: $0.0300. 1 smaller note: raft-manager runs show r'],
   });
 });
 
@@ -172,7 +315,7 @@ test('a call that fails is named, and not repeated', async () => {
 test('all of few findings are shown', () => {
   expect(listsOf(checked(CONCERNS.slice(-2)))).toMatchObject({
     'Where issues are not fully met': ['#1 (suspected): The log is noisy.'],
-    'Older faults': ['Suspected: Tabs are lost.'],
+    'Older faults, not fixed': ['Suspected: Tabs are lost.'],
   });
 });
 
@@ -249,7 +392,7 @@ test.each([
     evidence: { approvals: [], holds: [], reviews: [], earlierTests },
   }));
   const { lists } = closingMessageOf({ ...run, goal: { ...run.goal, items } }, tasks);
-  expect(lists.find(({ heading }) => heading === 'Tests').items[0].text).toMatch(row);
+  expect(lists.find(({ heading }) => heading === 'Existing tests that were changed').items[0].text).toMatch(row);
 });
 
 const withPass = (log: BacklogLog, secondPass?: object) =>
@@ -260,7 +403,9 @@ test.each([
   { secondPass: { state: 'due' }, reason: 'it has not finished' },
 ])('a second pass that is $secondPass.state is named, with its issues', ({ reason, secondPass }) => {
   const log = checked([]);
-  expect(listsOf(log, withPass(log, secondPass)).Tests).toEqual([`#1 and #2: Task a had no second pass: ${reason}`]);
+  expect(listsOf(log, withPass(log, secondPass))['']).toContain(
+    `Not checked: the work on #1 and #2, which no second agent has tried (${reason}).`,
+  );
 });
 
 test('without a tester, the message says what no agent has tried', () => {
@@ -269,11 +414,10 @@ test('without a tester, the message says what no agent has tried', () => {
     { id: 'docs', text: 'The manual is true.' },
   ];
   const log = new BacklogLog({ criteria, tester: undefined }).deliver();
-  expect(listsOf(log).Tests).toEqual([
-    'No agent has tried the finished work: it had neither a second pass nor a tester.',
-    'Not checked: The manual is true.',
-  ]);
-  expect(listsOf(log, withPass(log, { state: 'done', authorCommit: 'c', commit: 'c' })).Tests).toEqual([
-    'Not checked: The manual is true.',
-  ]);
+  expect(listsOf(log)['']).toContain(
+    'Not checked: the manual is true; the finished work, which no further agent has tried.',
+  );
+  expect(listsOf(log, withPass(log, { state: 'done', authorCommit: 'c', commit: 'c' }))['']).toContain(
+    'Not checked: the manual is true.',
+  );
 });

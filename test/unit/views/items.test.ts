@@ -37,8 +37,8 @@ test('a summary has one line for housekeeping, and none that counts tasks', () =
   const report = { durationMs: 0, landing, run: log.run('r'), tasks: log.tasks };
   const summary = reportLines(report, { columns: 120, command: 'raft-manager', rows: 40 });
   expect(summary.filter((line) => /archived|branches|locked|tasks/.test(line))).toEqual([
+    'main was not updated: it is locked',
     'branches are kept in case you need them; see "raft-manager worktrees"',
-    'the work is on raft/r/result, but main was not updated: it is locked',
   ]);
 });
 
@@ -47,7 +47,7 @@ test('a summary in a pipe has whole defects, and the whole reason of an item tha
   const log = new BacklogLog().deliver({ concerns: [1, 2, 3].map((at) => `[defect, low] ${long} ${at}.`) });
   log.judge({ i2: { outcome: { is: 'no-change', reason: `${long} of the reason.` } } });
   const report = { durationMs: 0, run: log.run('r'), tasks: log.tasks };
-  const text = reportLines(report, { command: 'raft-manager', rows: 10 }).join('\n');
+  const text = reportLines(report, { command: 'raft-manager', rows: 10 }).join('\n').replace(/\s+/g, ' ');
   expect(text.match(/Suspected: (It goes wrong\. ){12}The end \d/g)).toHaveLength(3);
   expect(text).toContain(`no change: ${long} of the reason.`);
 });
@@ -159,7 +159,7 @@ test('a night has the findings of a later run about the items that it has taken 
 
 test('the message of a night names the later runs whose tests and cost it lacks', async () => {
   const { laterTasks, run, tasks } = await continued([]);
-  const line = 'The tests and the cost here leave out the later run later (#1 and #2).';
+  const line = 'The tests and the cost here leave out the later work on #1 and #2.';
   expect(closingMessageOf(run, tasks).firstLines).toContain(line);
   expect(closingMessageOf(run, [...tasks, ...laterTasks]).firstLines).not.toContain(line);
 });

@@ -26,8 +26,8 @@ function formsOf({ concerns = [], goal = {}, item = {}, notices = [], task = {} 
     one.role ? one : { ...one, verified: true, ...(typeof task === 'function' ? task(one) : task) },
   );
   const sections = reportSections(run.goal, tasks, { notices, run });
-  const { firstLines, lists, table } = closingMessageOf(run, tasks, { notices });
-  const rows = lists.flatMap((list) => list.items.map(({ text }) => text));
+  const { firstLines, lastLists, lists } = closingMessageOf(run, tasks, { notices });
+  const rows = [...lists, ...lastLists].flatMap((list) => list.items.map(({ text }) => text));
   return {
     headline: goalHeadline(run.goal),
     sections,
@@ -35,10 +35,10 @@ function formsOf({ concerns = [], goal = {}, item = {}, notices = [], task = {} 
     ofPull(commits = tasks.flatMap(({ commit }) => commit ?? [])) {
       const pull = { commits: [], items: ['i1'], messages: new Map(commits.map((commit) => [commit, 'Subject'])) };
       const markup = { code: String, command: String, issue: () => undefined, strong: String, text: String };
-      return JSON.stringify(writeItemMessage(deriveReport(run.goal, tasks), pull, markup).lists);
+      return JSON.stringify(writeItemMessage(deriveReport(run.goal, tasks), { pull }, markup));
     },
     urgent: sections.flatMap((list) => list.items.filter(({ isUrgent }) => isUrgent).map(formatRow)),
-    short: [...firstLines, ...rows, ...table.map(({ evidence }) => evidence)].join('\n'),
+    short: [...firstLines, ...rows].join('\n'),
   };
 }
 
@@ -57,7 +57,7 @@ test.each([
   { why: 'a regression', concerns: ['[regression, low] It throws.'], says: 'It throws.' },
   { why: 'an older risk', concerns: ['[older-fault, low, security] It leaks.'], says: 'It leaks.' },
   { why: 'a serious older fault', concerns: ['[older-fault, high] It hangs.'], says: 'It hangs.' },
-  { why: 'an item that is left out', item: { state: 'unmet', delivery: 'skipped' }, says: '#1 and #3 need you' },
+  { why: 'an item that is left out', item: { state: 'unmet', delivery: 'skipped' }, says: '2 need you' },
   { why: 'an unmet item', item: { state: 'unmet' }, says: '#1 is not done' },
   { why: 'a changed issue', goal: { issues: CLOSED }, says: 'closed as not planned' },
   { why: 'the checks of CI', goal: { uncheckedCi: 'CI runs lint' }, says: 'CI runs lint' },
@@ -67,8 +67,7 @@ test.each([
   { why: 'changed instructions', task: { notes: [nextInstructionNote([], ['AGENTS.md'])] }, says: 'AGENTS' },
   { why: 'unverified work', task: { verified: false, evidence: EVIDENCE }, says: 'not verified' },
   { why: 'a failed second pass', task: { secondPass: { state: 'not-done', reason: 'no shell' } }, says: 'no shell' },
-  { why: 'a partial review', task: reviewed({ coverage: 'partial' }), says: 'all of the work on #1 and #2' },
-  { why: 'a review of the holds', task: reviewed({ scope: 'holds' }), says: 'all of the work on #1 and #2' },
+  { why: 'a partial review', task: reviewed({ coverage: 'partial' }), says: '#1 and #2, of which the reviewer' },
 ])('the short form has $why, which the long form marks as urgent', ({ says, ...night }) => {
   const [plain, { short, urgent }] = [formsOf({}), formsOf(night)];
   expect(urgent.filter((row) => !plain.urgent.includes(row))).not.toEqual([]);
@@ -85,15 +84,19 @@ test.each([
   expect(ofPull([])).not.toContain(says);
 });
 
+test('a reviewer who has read all the holds that it was to judge gets no line', () => {
+  expect(formsOf({ task: reviewed({ scope: 'holds' }) }).short).not.toContain('reviewer');
+});
+
 test('both forms say that an unmet item shares a commit with a done one', () => {
   const { short, urgent } = formsOf({ item: { state: 'unmet' }, task: ({ commit }) => ({ parts: [{ commit }] }) });
   expect(urgent).toContainEqual(expect.stringContaining('has work on'));
   expect(short).toContain('#1 and #2 share a commit');
 });
 
-test('what the short form only counts is not urgent in the long one', () => {
+test('what an agent has not tried is in the short form, and not urgent in the long one', () => {
   const { short, urgent } = formsOf({ task: { secondPass: { ...PASS, notSearched: 'Windows' } } });
-  expect(short).not.toContain('Windows');
+  expect(short).toContain('Not checked: Windows.');
   expect(urgent).toEqual(formsOf({}).urgent);
 });
 
@@ -107,5 +110,6 @@ test('neither form asks about an issue that the user has closed', () => {
 
 test('both forms say that no agent has tried the work', () => {
   const { sections, short } = formsOf({ goal: { status: 'off' } });
-  for (const text of [JSON.stringify(sections), short]) expect(text).toMatch(/no agent has tried the finished work/i);
+  expect(JSON.stringify(sections)).toContain('no agent has tried the finished work');
+  expect(short).toContain('the finished work, which no further agent has tried');
 });

@@ -60,7 +60,7 @@ function morning({
   const removal = task('take-out', { takesOut: ['i2'], submittedIndex: 20 });
   return {
     run: { ...RUN, state: 'needs-review', goal, landedPart: { into: 'main', commit: 'a'.repeat(40) }, ...run },
-    tasks: [task('a', { isLanded: true }), task('bad'), task('b', b), removal, ...more],
+    tasks: [task('a', { isLanded: true, commit: 'a'.repeat(40) }), task('bad'), task('b', b), removal, ...more],
     durationMs: 0,
   };
 }
@@ -85,7 +85,7 @@ test('"runs show" has the items that need the user first, with one command each'
 test.each(['summary', 'mcp', 'page', 'pull request'])('%s has the closing message, with one command each', (name) => {
   const [text] = SURFACES[name](morning()).split('Every item and finding');
   expect(text).toMatch(
-    /#2, #3 and #4 need you.*#3 \(.*\), #4 \(.*\) wait for task b \(parked\): a hook is changed.*task approve r\/b.*#2 .*was taken out: It rounds down.*follow-up r\/2 /s,
+    /3 need you.*#2 .*was taken out: It rounds down.*#3 \(.*\), #4 \(.*\): a hook is changed.*task approve r\/b.*follow-up r\/2 /s,
   );
   expect(text.match(/task approve/g)).toHaveLength(1);
   expect(text).not.toMatch(/bbbbbbbb|since the tester|not met/i);
@@ -98,7 +98,7 @@ test.each(Object.entries(SURFACES))('%s has the titles of 40 done items', (_name
 
 test('a summary gives the reason of a task once, also if it has no item', () => {
   const text = SURFACES.summary(morning({ more: [task('own', { ...HELD, reason: 'a test is gone' })] }));
-  expect(text.match(/a hook is changed|Task own .*a test is gone|a test is gone|approve r\/own/g)).toHaveLength(3);
+  expect(text.match(/a hook is changed|"own": a test is gone|a test is gone|approve r\/own/g)).toHaveLength(3);
 });
 
 test('a part that did not land is named with its cause, also by a watch and by the agenda', () => {

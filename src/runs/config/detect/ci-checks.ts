@@ -4,13 +4,10 @@ import { asData, listText, shortened } from '#base/values/text.ts';
 import type { CiChecks } from './choice.ts';
 import type { Language } from './coverage.ts';
 import type { DetectedStep } from './ecosystem.ts';
-import { commandsOf, scriptsCalledBy } from './node-scripts.ts';
+import { CHECK_SCRIPTS, commandsOf, scriptsCalledBy } from './node-scripts.ts';
 import { readPackage } from './node-workspace.ts';
 import type { GitTree } from './tree.ts';
 import { listCiSteps } from './workflows.ts';
-
-/** Scripts of a package that usually lint it, check its format or check its types. */
-const SCRIPTS = /^(?:lint|eslint|(?:format|fmt|prettier)[:-]check|check[:-](?:format|types)|type-?check|types|tsc)$/;
 
 /** The usual checks of each language: what a command of CI has, and ours. `PYTHON` is the interpreter of the tests. */
 const TOOLS: Partial<Record<Language, readonly (readonly [RegExp, string])[]>> = {
@@ -94,7 +91,7 @@ async function matchScripts(tree: GitTree, test: DetectedStep, commands: readonl
   const tested = scriptsCalledBy(manifest, test.command);
   return commands.flatMap((command): readonly Match[] => {
     const called = scriptsCalledBy(manifest, command).filter((name) => !tested.includes(name));
-    const usual = called.filter((name) => SCRIPTS.test(name) && commandsOf(manifest, name).every(isOnlyCheck));
+    const usual = called.filter((name) => CHECK_SCRIPTS.test(name) && commandsOf(manifest, name).every(isOnlyCheck));
     const reached = new Set(usual.flatMap((name) => scriptsCalledBy(manifest, `npm run ${name}`)));
     // A script that does more than call those still leaves something out.
     const isCaller = (name: string): boolean =>
@@ -111,11 +108,11 @@ function isOnlyCheck(command: string): boolean {
   return !/\s(?:--(?:fix|write|apply|watch)|-w)\b/.test(command);
 }
 
-/** The line that says what CI runs and `verify` does not. Undefined if that is nothing. */
+/** Names what CI runs and `verify` does not, as in `"npm run lint", which CI runs`. Undefined if that is nothing. */
 export function describeUncheckedCi(ci: CiChecks | undefined): string | undefined {
   const commands = [...(ci?.checks ?? []), ...(ci?.others ?? [])].map((one) =>
     asData(shortened(one, MAX_COMMAND_CHARS)),
   );
   if (commands.length === 0) return undefined;
-  return `verify leaves out checks of CI ("raft-manager config --init" sets it): ${listText(commands, MAX_NAMED)}`;
+  return `${listText(commands, MAX_NAMED)}, which CI runs`;
 }

@@ -1,4 +1,5 @@
 /** Finds the scripts of a package that build it and run its tests, once. */
+import { parseJson } from '#base/protocol/stored-format.ts';
 import { type Table, tableAt } from '#base/values/table.ts';
 
 export type TestScript =
@@ -7,6 +8,13 @@ export type TestScript =
 
 /** The names of test scripts, in order of preference. */
 const NAMES = ['test', 'test:ci', 'test:run', 'test:once', 'test:unit', 'tests'];
+
+/** Matches the scripts that usually lint a package, check its format or check its types. */
+export const CHECK_SCRIPTS =
+  /^(?:lint|eslint|(?:format|fmt|prettier)[:-]check|check[:-](?:format|types)|type-?check|types|tsc)$/;
+/** Matches a command that runs others which `package.json` does not show. */
+const OPAQUE_COMMAND =
+  /\b(?:make|just|turbo|nx|lerna|gulp|grunt|(?:ba)?sh|run-[ps]|npm-run-all)\s|\.(?:sh|[cm]?[jt]s)$/m;
 
 /** Matches the test script that `npm init` writes, and other commands that only print and exit. */
 const IDLE_COMMAND = /^(?:echo(?: .*)?|exit(?: \d+)?|true|false|:|)$/s;
@@ -76,6 +84,30 @@ export function scriptsCalledBy(manifest: Table, command: string): readonly stri
   // Grows during the loop.
   for (const name of names) for (const next of commandsOf(manifest, name, 'own').flatMap(namesIn)) names.add(next);
   return [...names];
+}
+
+/** The scripts in the text of a `package.json` that check or build it, by whether the commands `verify` run them. One in doubt is left out. */
+export function sortCheckScripts(
+  text: string,
+  verify: readonly string[],
+): Readonly<Record<'run' | 'unrun', readonly string[]>> {
+  const manifest = tableAt(parseJson(text)) ?? {};
+  const steps = verify.flatMap((command) => command.split(/[;&|\n]+/).map((step) => step.trim()));
+  const called = steps.flatMap((step) => scriptsCalledBy(manifest, step));
+  const usual = Object.keys(tableAt(manifest, 'scripts') ?? {}).filter(
+    (name) => CHECK_SCRIPTS.test(name) || name === 'build',
+  );
+  const others = called.filter((name) => !usual.includes(name));
+  const commands = [...steps, ...others.flatMap((name) => commandsOf(manifest, name, 'own'))];
+  const isKnown = steps.length > 0 && !commands.some((command) => OPAQUE_COMMAND.test(command));
+  const words = new Set(
+    [...steps, ...called.flatMap((name) => commandsOf(manifest, name))].flatMap((one) => one.split(/[\s/]/)),
+  );
+  // `verify` may call the programs of a script by itself.
+  const mayBeRun = (name: string): boolean =>
+    commandsOf(manifest, name).every((one) => words.has(one.split(' ', 1).join('')));
+  const run = usual.filter((name) => called.includes(name));
+  return { run, unrun: usual.filter((name) => isKnown && !run.includes(name) && !mayBeRun(name)) };
 }
 
 function watches(command: string): boolean {

@@ -7,7 +7,7 @@ import { taskAfter } from '#runs/inspect/progress.ts';
 import { readDelay } from '#runs/inspect/timing/delays.ts';
 import type { Project } from '#runs/project/project.ts';
 import type { NamedRun, Run } from '#runs/project/run.ts';
-import { readItemSubjects } from '#runs/read/closing-message.ts';
+import { readGitFacts } from '#runs/read/git-facts.ts';
 import type { RunChange } from '#runs/read/watch.ts';
 import { checkResultOf } from '#runs/result/manual-merge.ts';
 import { isCompletedUnmet } from '#views/goal-report.ts';
@@ -101,10 +101,10 @@ async function endingOf(
   tasks: readonly TaskJson[],
   options: WatchOptions,
 ): Promise<readonly string[]> {
-  const subjects = await readItemSubjects(context, run);
+  const git = await readGitFacts(context, { run, tasks });
   const durationMs = (run.endedAt ?? Date.now()) - run.createdAt;
   const delay = readDelay(context.project.state, run, tasks);
-  return reportLines({ run, tasks, durationMs }, { command: ownCommand(), delay, subjects, ...screenOptions(options) });
+  return reportLines({ run, tasks, durationMs }, { command: ownCommand(), delay, git, ...screenOptions(options) });
 }
 
 function print(event: ProgressEvent, options: Printing): void {

@@ -62,7 +62,7 @@ export interface EndingOptions extends TableOptions {
 }
 
 /** Something that waits for the user. */
-interface Need {
+export interface Need {
   /** Renders the description of what waits, with prose wrapped at `columns`. */
   readonly lines: (detail: Detail, columns: number) => readonly string[];
   /** The command that the user should run next, followed by its alternatives. */
@@ -105,10 +105,12 @@ export function endingLines(
   return lines;
 }
 
-interface TaskContext {
+export interface TaskContext {
   readonly command: string;
   /** Undefined for the default run. */
   readonly run: RunJson | undefined;
+  /** What the task is called outside of commands. Default: its id. */
+  readonly label?: string;
   /** Added below the cause. */
   readonly details?: readonly string[];
   /** The tasks whose reasons the report has. One of them is listed again only if there is more to say. */
@@ -127,7 +129,7 @@ export function taskNeed(logged: TaskJson, context: TaskContext): Need {
     ({ isCode, isNotable, text }) => isNotable && (isCode || !isInCause(task, text)),
   );
   const output = task.state === 'failed' ? [...hookErrors(task), ...plainLines(task.output)] : [];
-  const head = `${plain(task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`;
+  const head = `${plain(context.label ?? task.id)} (${task.state})${first === undefined ? '' : `: ${first}`}`;
   // The report withholds the reason of a task that may have a secret.
   const hasReason = shown.includes(logged) && !isHeldBack(task) && first === task.reason;
   const isShown = hasReason && cause.length + words.length + output.length === 0;
@@ -150,7 +152,11 @@ function hookErrors({ hooks }: TaskJson): readonly string[] {
     .flatMap(({ hook, outcome, stderr }) => [`${hook} hook ${outcome}`, ...plainLines(stderr)]);
 }
 
-function stepsFor(task: TaskJson, name: string, { command, isExecutorSuspect, run }: TaskContext): readonly string[] {
+function stepsFor(
+  task: TaskJson,
+  name: string,
+  { command, isExecutorSuspect, label, run }: TaskContext,
+): readonly string[] {
   const grant = choicesOf(task).includes('grant')
     ? [`allow the denied commands: ${command} task grant ${name} [--for run]`]
     : [];
@@ -168,7 +174,7 @@ function stepsFor(task: TaskJson, name: string, { command, isExecutorSuspect, ru
     ...(isExecutorSuspect && run.sharing?.helpers !== 'all'
       ? [`correct the executor: ${resume} --executor EXECUTOR`]
       : []),
-    `finish without ${plain(bareId(task.id))}: ${command} task drop ${name}`,
+    `finish without ${plain(label ?? bareId(task.id))}: ${command} task drop ${name}`,
   ];
 }
 

@@ -10,6 +10,7 @@ import { finalStateText, outcomeOf, type RunReport } from '#runs/host/report.ts'
 import { listClosingSections } from '#runs/read/closing-message.ts';
 import { wholeCostOf } from '#runs/read/whole-cost.ts';
 import { judgeApprovals } from '#views/approvals.ts';
+import type { GitFacts } from '#views/closing/git-facts.ts';
 import { type CostRow, costRows, totalOf } from '#views/cost-rows.ts';
 import { endingLines } from '#views/evidence-text.ts';
 import { EARLIER_PULLS_HEADING, pullSummary } from '#views/follow.ts';
@@ -25,6 +26,7 @@ import { lastLines } from './table.ts';
 export interface RunPage extends RunReport {
   /** The name of the task file. */
   readonly name: string;
+  readonly git?: GitFacts;
 }
 
 /** The maximum number of lines shown of a failed task's output, and of one task's patch. */
@@ -48,7 +50,7 @@ export function runPage(run: RunPage): string {
     `coordinator ${coordinator ?? 'none'}, ${elections === 1 ? '1 election' : `${elections} elections`}`,
   ];
   const result = (landing?.lines ?? []).map((line) => html`<li>${line}</li>`);
-  const message = listClosingSections(run.run, run.tasks);
+  const message = listClosingSections(run.run, run.tasks, run.git);
   const report = reportSections(run.run.goal, run.tasks, { run: run.run }).map(sectionMarkup);
   const body = html`<header>
 <h1>${title}</h1>

@@ -13,19 +13,32 @@ import { finalStateText, type RunReport, summaryOf, sumUsage } from '#runs/host/
 import { closingMessageOf } from '#runs/read/closing-message.ts';
 import { incidentsOf } from '#runs/read/incidents.ts';
 import { withOwnPendingReverts } from '#runs/read/pending-reverts.ts';
+import type { GitFacts } from '#views/closing/git-facts.ts';
 import type { ClosingMessage } from '#views/closing/message.ts';
+import { nameWork, withReaderNames } from '#views/closing/names.ts';
 import { commandText } from '#views/evidence-text.ts';
 import { closingLines } from '#views/fixed-issues.ts';
-import { goalTitle, isCompletedUnmet } from '#views/goal-report.ts';
+import { isCompletedUnmet } from '#views/goal-report.ts';
 import { incidentFacts } from '#views/incidents.ts';
+import { withItemNames } from '#views/item-names.ts';
 import { describePendingReverts } from '#views/pending-reverts.ts';
 import { currentNotices } from '#views/queue-text.ts';
 import { type LongReport, type ReportList, writeLongReport } from '#views/report.ts';
-import { deriveReport } from '#views/report-facts.ts';
+import { deriveReport, type Report } from '#views/report-facts.ts';
 import { earlyLandingText, isWorkDone, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
-import { issueTable, messageLines } from './closing-message.ts';
+import { isNamingAdvice } from '#work/merge-queue/split-text.ts';
+import { issueTable, listLines, wrapProse } from './closing-message.ts';
 import { wholeCostLines } from './costs.ts';
-import { DEFAULT_COLUMNS, type Detail, type EndingOptions, endingLines, runNeed, taskNeed } from './ending.ts';
+import {
+  DEFAULT_COLUMNS,
+  type Detail,
+  type EndingOptions,
+  endingLines,
+  type Need,
+  runNeed,
+  type TaskContext,
+  taskNeed,
+} from './ending.ts';
 import { evidenceSummaryLines } from './evidence.ts';
 import { goalLines } from './goal.ts';
 import { briefSections, detailedSections } from './report-lists.ts';
@@ -43,8 +56,7 @@ interface ReportOptions extends EndingOptions {
   readonly showsCluster?: boolean;
   /** What has delayed the run, if anything. */
   readonly delay?: string | undefined;
-  /** The subjects of the commits of a backlog, by their ids. */
-  readonly subjects?: ReadonlyMap<string, string>;
+  readonly git?: GitFacts;
 }
 
 const STYLES: Readonly<Record<TaskState, Style>> = {
@@ -82,23 +94,16 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
   const derived = deriveReport(run.goal, tasks, { run });
   const long = writeLongReport(derived);
   const message = rows === undefined ? undefined : closingMessageOf(run, tasks, options);
-  const waits = [...derived.items.map(({ wait }) => wait), ...(message === undefined ? [] : derived.taskWaits)];
-  const shown = waits.flatMap((wait) => wait?.task ?? []);
+  const shown = derived.items.flatMap(({ wait }) => wait?.task ?? []);
   const waiting = hasEnded(run.state) ? [] : tasks.filter((task) => waitsForPerson(task, 'run'));
   const context = { command, run, shown, isExecutorSuspect: isExecutorSuspect(tasks) };
   const own = runNeed(run, { command, hasDecisions: waiting.length > 0 });
   // The lines of a landing end with the commands for its particular failure.
   const isAdvised = landing !== undefined && hasEnded(run.state) && own.length > 0;
-  const needs = isAdvised ? [] : [...waiting.map((task) => taskNeed(task, context)), ...own];
-  if (message !== undefined) {
-    const first = [
-      ...wrapLines(message.firstLines.map(plain), options.columns),
-      ...listWarnings({ ...report, run }, command),
-    ];
-    const ending = { happened: () => first, needs, report: () => messageLines(message, options), otherwise: undefined };
-    const { rows: _rows, ...unlimited } = options;
-    return [...backlogHead({ ...report, run }, message, options), ...endingLines(ending, unlimited)];
-  }
+  const toNeed = (task: TaskJson): Need =>
+    message === undefined ? taskNeed(task, context) : backlogNeed(task, derived, context);
+  const needs = isAdvised ? [] : [...waiting.map(toNeed), ...own];
+  if (message !== undefined) return backlogLines({ ...report, run }, { derived, message, needs }, options);
   return endingLines(
     {
       happened: (detail) => outcomeLines({ ...report, ...long, run }, detail, options),
@@ -110,27 +115,59 @@ export function reportLines(report: StoppedRun, options: ReportOptions): readonl
   );
 }
 
-/** What precedes a closing message, which is to stay on the screen: the state of the run, and the table. */
-function backlogHead({ run, tasks }: StoppedRun, message: ClosingMessage, options: ReportOptions): readonly string[] {
-  const { paint = noColours } = options;
-  const title = goalTitle(run.goal);
-  return [
-    ...(title === undefined ? [] : [paint('bold', `goal: ${plain(title)}`)]),
-    paint(isWorkDone(run, tasks) ? 'green' : 'red', `run ${run.id}: ${run.state}`),
-    ...delayLines(run, options),
-    '',
-    ...issueTable(message, options),
+/** The closing message, with the outcome of the landing below its first lines, and the lesser notices at its end. */
+function backlogLines(
+  report: StoppedRun,
+  { derived, message, needs }: Readonly<{ derived: Report; message: ClosingMessage; needs: readonly Need[] }>,
+  { rows: _rows, ...options }: ReportOptions,
+): readonly string[] {
+  const { landing, run, tasks } = report;
+  const { command, paint = noColours } = options;
+  const named = (lines: readonly string[]) => lines.map((line) => withReaderNames(line, derived));
+  const { archived = [], housekeeping = [], shortLines = [] } = landing ?? {};
+  const notices = (run.queue == null ? [] : currentNotices(run.queue)).map((one) =>
+    withItemNames(one, run.goal?.items),
+  );
+  const watched = [...baseFailureLines(run), ...[revertedText(run) ?? []].flat(), ...setupLines(run.result)];
+  const outcome =
+    landing === undefined
+      ? watched
+      : shortLines.filter((line) => !notices.includes(line) && !housekeeping.includes(line));
+  const kept = `${archived.length > 0 ? 'ignored files that agents wrote' : 'branches'} are kept in case you need them; see "${command} worktrees"`;
+  const last = [
+    ...incidentLines(run),
+    ...shortLines.filter((line) => notices.includes(line) && !isNamingAdvice(line)),
+    ...(archived.length === 0 && housekeeping.length < 2 ? housekeeping : [kept]),
   ];
+  const [first = '', ...rest] = wrapProse(message.firstLines, options);
+  return endingLines(
+    {
+      happened: () => [
+        paint(isWorkDone(run, tasks) ? 'green' : 'red', first),
+        ...rest,
+        ...named(outcome).flatMap(plainLines),
+      ],
+      needs: needs.map((need) => ({
+        ...need,
+        lines: (detail) => wrapProse(named(need.lines(detail, Infinity)), options),
+      })),
+      report: () => [
+        ...listLines(message.lists, options),
+        ...issueTable(message, options),
+        ...listLines(message.lastLists, options),
+        ...named(last).flatMap(plainLines),
+        ...closingLines(run, tasks),
+      ],
+      otherwise: undefined,
+    },
+    options,
+  );
 }
 
-/** The warnings and the advice of the landing of a backlog. Its lines on archives and branches become one. */
-function listWarnings(report: StoppedRun, command: string): readonly string[] {
-  const { landing, run, tasks } = report;
-  const { archived = [], housekeeping = [], shortLines: lines = [] } = landing ?? {};
-  const kept = `${archived.length > 0 ? 'ignored files that agents wrote' : 'branches'} are kept in case you need them; see "${command} worktrees"`;
-  const merged = housekeeping.length < 2 ? lines : [kept, ...lines.filter((line) => !housekeeping.includes(line))];
-  const watched = [...baseFailureLines(run), ...[revertedText(run) ?? []].flat(), ...setupLines(run.result)];
-  return [...(landing === undefined ? watched : merged).flatMap(plainLines), ...closingLines(run, tasks)];
+/** A task of a backlog that waits for a decision, under the names of its items. It has no lines if the message has its question. */
+function backlogNeed(task: TaskJson, derived: Report, context: TaskContext): Need {
+  const need = taskNeed(task, { ...context, label: nameWork(task, derived) });
+  return derived.taskWaits.some((wait) => wait.task === task) ? { ...need, lines: () => [] } : need;
 }
 
 /**
@@ -160,8 +197,12 @@ function outcomeLines(report: LongReport & StoppedRun, detail: Detail, options: 
 
 /** What has delayed or limited the run. */
 function delayLines(run: RunJson, { delay }: ReportOptions): readonly string[] {
+  return [...incidentLines(run), ...(delay === undefined ? [] : [plain(delay)])];
+}
+
+function incidentLines(run: RunJson): readonly string[] {
   const incidents = incidentFacts(incidentsOf(run)).map(([heading, text]) => `${heading}: ${text}`);
-  return [...incidents, ...reserveLines(run), ...(delay === undefined ? [] : [delay])].map(plain);
+  return [...incidents, ...reserveLines(run)].map(plain);
 }
 
 function baseFailureLines({ queue }: RunJson): readonly string[] {

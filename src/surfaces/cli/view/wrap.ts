@@ -4,8 +4,8 @@ import { width } from './table.ts';
 /** The indentation of a line, and then its bullet or all of its cells but the last. */
 const LEAD = /^ *(?:- |(?:\S+ {2,})*)/;
 
-/** A word, or a quoted command of this program, which must stay on one line to be copied. */
-const WORD = /(?<=^| )(?:"raft-manager [^"]*"|[^ ])*/g;
+/** A word, or a quoted command of this program or code in backticks, which must stay on one line to be copied. */
+const WORD = /(?<=^| )(?:"raft-manager [^"]*"|`[^`]{1,100}`|[^ ])*/g;
 
 /** Keeps a continuation from passing for a line of its own. */
 const MIN_INDENT = 2;

@@ -235,7 +235,12 @@ async function showRun(
   // A model polls a run until it ends, and pays for every answer.
   const timing = found.record.state === 'finished' ? readTiming(found, tasks) : null;
   const holds = run.state === 'running' ? await call.session.accountWarnings() : [];
-  return runAnswer({ after, run, tasks, cursor: run.settledIndex, ...(timing && { timing }) }, [...warnings, ...holds]);
+  const { readGitFacts } = await import('#runs/read/git-facts.ts');
+  const git = run.state === 'running' ? undefined : await readGitFacts(project.context, { run, tasks });
+  return runAnswer({ after, git, run, tasks, cursor: run.settledIndex, ...(timing && { timing }) }, [
+    ...warnings,
+    ...holds,
+  ]);
 }
 
 /** @throws SwarmError BAD_INPUT */

@@ -23,7 +23,7 @@ import { CLAUDE_CODE, STRUCTURED_TOOL } from './descriptor.ts';
 import { entriesOf, type ResultEvent, readEvent, Transcript } from './events.ts';
 import { FOREGROUND_RULE, inForeground } from './foreground.ts';
 import { reportActivity, watchHooks } from './hook-activity.ts';
-import { ACCEPT_EDITS_HINT, BYPASS_HINT, endOf, Rejections } from './outcome.ts';
+import { ACCEPT_EDITS_HINT, endOf, OWN_EDIT_HINT, Rejections } from './outcome.ts';
 import { createPlaceholders, PLACEHOLDER_RULE, removePlaceholders } from './placeholders.ts';
 import { sessionSettings } from './session-settings.ts';
 import { isRestrictive, readClaudeSettings } from './settings.ts';
@@ -143,7 +143,7 @@ class ClaudeReport implements Report {
 
   constructor(call: ClientCall, { args }: ClientCommand) {
     const acceptsEdits = call.execution.worktree !== undefined && args.includes('--permission-mode=acceptEdits');
-    this.#remedy = acceptsEdits ? BYPASS_HINT : ACCEPT_EDITS_HINT;
+    this.#remedy = acceptsEdits ? OWN_EDIT_HINT : ACCEPT_EDITS_HINT;
     this.#call = call;
     const { inbox } = call.execution;
     this.openInput = inbox !== undefined && isSteeringOn(call.processEnv) ? new Steering(inbox) : undefined;

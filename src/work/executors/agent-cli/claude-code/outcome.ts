@@ -85,8 +85,8 @@ function proseOf(end: ResultEvent, { closingText = '', remindedText }: Prose): s
 export const ACCEPT_EDITS_HINT =
   'start the swarm with RAFT_MANAGER_CLAUDE_PERMISSION_MODE=acceptEdits or set `permissionMode: acceptEdits` in the agent file, then retry the task';
 /** The remedy for a denied edit of a protected file. After the user's own commit it is an answer, because a retry would not see that commit. */
-export const BYPASS_HINT =
-  'editing these files requires RAFT_MANAGER_CLAUDE_PERMISSION_MODE=bypassPermissions, which allows everything; start the swarm with it and retry the task, or commit the change yourself and use "task answer" to say so';
+export const OWN_EDIT_HINT =
+  'agents may not edit such files. Please make and commit the change yourself, and say so with "task answer"';
 
 /** Maximum number of denied edits in a reason, and their length. The rest of the line holds the remedy. */
 const MAX_LISTED_EDITS = 3;

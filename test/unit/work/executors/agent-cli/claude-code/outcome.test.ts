@@ -298,7 +298,7 @@ describe('how the client ended', () => {
     {
       why: 'inside its worktree is one',
       file: '/garden/.claude/settings.json',
-      is: { code: 'PERMISSION_DENIED', next: 'park', reason: expect.stringContaining('bypassPermissions') },
+      is: { code: 'PERMISSION_DENIED', next: 'park', reason: expect.stringContaining('commit the change yourself') },
     },
   ])('an edit that was denied $why', ({ file, is }) => {
     const denials = [{ tool_name: 'Write', tool_use_id: 't', tool_input: { file_path: file } }];
