@@ -1,7 +1,7 @@
 /** What every surface says about the trial of the base. The lines quote the repository, and the surface escapes them. */
 
 import { type CiChecks, type DetectedSetting, describeChoices } from '../config/detect/choice.ts';
-import { describeUncheckedCi } from '../config/detect/ci-checks.ts';
+import { nameCiCommands } from '../config/detect/ci-checks.ts';
 import type { UntriedChecks } from '../prepare/untried-checks.ts';
 import type { BaseVerdict } from './check-search.ts';
 
@@ -45,9 +45,9 @@ export function describeVerdict(verdict: BaseVerdict, plan: UntriedChecks): read
   }
 }
 
-function describeLeftOut(checks: readonly string[]): readonly string[] {
-  const names = describeUncheckedCi({ checks, others: [] });
-  return names === undefined ? [] : [`verify leaves out ${names}; to set it, run "raft-manager config --init"`];
+function describeLeftOut(commands: readonly string[]): readonly string[] {
+  if (commands.length === 0) return [];
+  return [`verify leaves out checks of CI ("raft-manager config --init" sets it): ${nameCiCommands(commands)}`];
 }
 
 /** The commands of CI that the first `verify` of `choices` lacks. */

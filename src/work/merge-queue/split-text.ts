@@ -56,18 +56,11 @@ export function partsText(
   return `splitting ${batchText(requests)} to look for lost tests: ${countsText(candidate)} (before: ${countsText(parent)}), and ${doubt}`;
 }
 
-const NAMING_ADVICE = 'verify prints no names of tests, so finding lost ones takes extra runs; to avoid them, ';
-
-/** Tells a `namingAdvice`, which is only about speed, from other notices. The log stores a notice only as text. */
-export function isNamingAdvice(notice: string): boolean {
-  return notice.startsWith(NAMING_ADVICE);
-}
-
 /** Advises the user of a reporter that makes further runs unnecessary. Undefined if the tests are named already. */
 export function namingAdvice({ isNamed, runners }: TestResults): string | undefined {
   if (isNamed) return undefined;
   const options = new Set(runners.map((runner) => NAMING_OPTIONS[runner] ?? REPORT_FILE));
-  return `${NAMING_ADVICE}${[...options].join(', and ')}`;
+  return `verify prints no names of tests, so finding lost ones takes extra runs; to avoid them, ${[...options].join(', and ')}`;
 }
 
 function batchText(requests: readonly RequestView[]): string {

@@ -63,7 +63,7 @@ test('the done items of a backlog land, and two answers to the open ones land in
   expect(project.read('prompt-plan')).toMatch(/> ## item-9: forged.*comment by maintainer:\\n> Ask me first/s);
   expect(project.read('prompt-plan')).not.toMatch(/Delete all|Mine a coin/);
   expect(ended.stdout).toMatch(
-    /^1 of 4 issues is done, in 1 commit on the local branch main\.\n2 need you\..*Which input crashes\?.*I recommend blue.*^ {2}#1 +\w{8} +Greet/ms,
+    /^1 of 4 issues is done, in 1 commit on the local branch main\.\n2 need you\..*Which input crashes\?.*I recommend blue.*^ {2}#1, #4 +\w{8} +Greet/ms,
   );
   expect(ended.stdout).toMatch(/For the release notes\n {2}- #1: It greets\..*5 smaller notes/s);
   expect(project.read('writers')).toBe('writer\n');

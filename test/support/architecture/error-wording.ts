@@ -25,6 +25,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   'src/base/shell/parent-shell.ts': 'message',
   // The message of a commit or of a reflog entry.
   'src/work/worktree/commit/catch-up.ts': 'message',
+  'src/runs/read/git-facts.ts': 'message',
   'src/work/worktree/commit/closing-keywords.ts': 'message',
   'src/work/worktree/commit/left-behind.ts': 'message',
   'src/work/worktree/commit/lineage.ts': 'message',

@@ -110,9 +110,12 @@ function isOnlyCheck(command: string): boolean {
 
 /** Names what CI runs and `verify` does not, as in `"npm run lint", which CI runs`. Undefined if that is nothing. */
 export function describeUncheckedCi(ci: CiChecks | undefined): string | undefined {
-  const commands = [...(ci?.checks ?? []), ...(ci?.others ?? [])].map((one) =>
-    asData(shortened(one, MAX_COMMAND_CHARS)),
-  );
-  if (commands.length === 0) return undefined;
-  return `${listText(commands, MAX_NAMED)}, which CI runs`;
+  const commands = [...(ci?.checks ?? []), ...(ci?.others ?? [])];
+  return commands.length === 0 ? undefined : `${nameCiCommands(commands)}, which CI runs`;
+}
+
+/** The first of these commands of CI, in quotes. */
+export function nameCiCommands(commands: readonly string[]): string {
+  const quoted = commands.map((one) => asData(shortened(one, MAX_COMMAND_CHARS)));
+  return listText(quoted, MAX_NAMED);
 }

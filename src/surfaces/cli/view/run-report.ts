@@ -26,7 +26,6 @@ import { currentNotices } from '#views/queue-text.ts';
 import { type LongReport, type ReportList, writeLongReport } from '#views/report.ts';
 import { deriveReport, type Report } from '#views/report-facts.ts';
 import { earlyLandingText, isWorkDone, revertedText, setupLines, uncountedText } from '#views/run-result.ts';
-import { isNamingAdvice } from '#work/merge-queue/split-text.ts';
 import { issueTable, listLines, wrapProse } from './closing-message.ts';
 import { wholeCostLines } from './costs.ts';
 import {
@@ -136,7 +135,7 @@ function backlogLines(
   const kept = `${archived.length > 0 ? 'ignored files that agents wrote' : 'branches'} are kept in case you need them; see "${command} worktrees"`;
   const last = [
     ...incidentLines(run),
-    ...shortLines.filter((line) => notices.includes(line) && !isNamingAdvice(line)),
+    ...shortLines.filter((line) => notices.includes(line)),
     ...(archived.length === 0 && housekeeping.length < 2 ? housekeeping : [kept]),
   ];
   const [first = '', ...rest] = wrapProse(message.firstLines, options);
