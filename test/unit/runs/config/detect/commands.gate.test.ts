@@ -512,7 +512,7 @@ test.each<{ why: string; files: Files; checks?: readonly string[]; others?: read
         'date; node --version; npx tsc --version; pnpm add -D eslint; go clean -testcache; npx pkg@latest',
         'if test -d coverage\nthen\n  find test -name "*.tmp" -delete\nfi',
         'case $TARGET in\n  lint-unit) unset CHECK ;;\nesac',
-        'sed -i "s/a;b/lint/" tests/*.tsx && bash scripts/create-archive.sh && ci/install-linters',
+        'sed "s/a;b/lint/" tests/*.tsx && bash scripts/create-archive.sh && ci/install-linters',
         'cat >notes <<END\nnpm run lint\nEND\necho "done; npm run check"',
         'Get-ChildItem | ForEach-Object { if ($_.Length -gt 0) { $_ } }',
         'npm test',
