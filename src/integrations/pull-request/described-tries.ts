@@ -53,7 +53,7 @@ const ADVICE = /^(?:to [a-z ]+: raft-manager |continued in run|Answer in a comme
 const OUTCOMES: readonly (readonly [RegExp, IssueOutcome])[] = [
   [/^open/, 'asked'],
   [/^(?:no change|duplicate)/, 'needless'],
-  [/^(?:taken out|unmet|waits for task|to be taken out)/, 'given-up'],
+  [/^(?:taken out|unmet|waits for (?:task|you)|to be taken out)/, 'given-up'],
   [/^reverted/, 'reverted'],
 ];
 
