@@ -3,6 +3,7 @@
 import { asData } from '#base/values/text.ts';
 import type { TaskItem } from '#domain/task/planned.ts';
 import { asBlock, BLOCK_NOTICE } from './blocks.ts';
+import { BREAKING_MARK_RULE } from './items.ts';
 
 export const DIVISION_RULES: readonly string[] = [
   'You divide a finished change into commits. You have no tools, and change nothing. Answer at once.',
@@ -41,7 +42,7 @@ const MAX_SUBJECT_CHARS = 72;
 function describeFields(items: DivisionBrief['items']): string {
   const suffix = Math.max(0, ...items.map(({ reference }) => (reference ? ` (${reference})`.length : 0)));
   return `Answer with "commits", a list in the order of the commits. Each has:
-- "message": a subject of at most ${MAX_SUBJECT_CHARS - suffix} characters in the style of the repository, and a short body if the reason is not obvious. If that style is Conventional Commits, mark with "!" each commit after which a documented or tested use no longer works, and no other. Write no number or id of an item: those and the trailers are added for you. Repeat any other line of attribution
+- "message": a subject of at most ${MAX_SUBJECT_CHARS - suffix} characters in the style of the repository, and a short body if the reason is not obvious. ${BREAKING_MARK_RULE} Write no number or id of an item: those and the trailers are added for you. Repeat any other line of attribution
 - "items": a list with the id of its one item, or an empty list
 - "lines": its numbers, such as "1-40,77". Empty for an item that has no line of its own, because the commit of another does it; that entry makes no commit
 - "needs": the positions in your list, from 1, of the earlier commits without which it would not work or pass its tests, such as [1]. It is reverted with them, so name none that merely changes the same file. Every commit of groundwork is named by all that need it`;

@@ -38,8 +38,11 @@ export function coderItemRules(how: string): readonly string[] {
   ];
 }
 
-export const ITEM_COMMIT_RULE =
-  'In a commit message, write no number or id of an item: that is added for you, so keep the subject within 60 characters.';
+/** The notes for the release take their breaking changes from these marks. */
+export const BREAKING_MARK_RULE =
+  'If the repository uses Conventional Commits, mark with "!" each commit after which a documented or tested use no longer works, and no other.';
+
+export const ITEM_COMMIT_RULE = `In a commit message, write no number or id of an item: that is added for you, so keep the subject within 60 characters. ${BREAKING_MARK_RULE}`;
 
 /** The author's claims for a second pass or a reviewer. Empty if there are none. */
 export function claimParagraphs(
