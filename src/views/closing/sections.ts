@@ -23,7 +23,7 @@ export interface PlacedRow {
 /** What the sections are written from. */
 interface Sources {
   readonly report: Report;
-  /** Those of the report that concern the message. */
+  /** The facts that the message covers: all of the report, or those about one pull request. */
   readonly facts: readonly Fact[];
   readonly remarks: ChosenRows;
   readonly commits: readonly ShownCommit[];
