@@ -68,10 +68,10 @@ export interface SandboxFacts {
 
 /**
  * The safe size of a command. Claude Code passes a confined command as one argument, of at most 128 KiB on Linux, in
- * which each single quote takes about 160 bytes.
+ * which each single quote takes about 500 bytes: it is quoted again for each shell on the way, including our shell prefix.
  */
 const COMMAND_SIZE =
-  'Long commands are rejected: keep each below 20 KB and 400 single quotes, and prefer double quotes in scripts. Build a longer script under $TMPDIR with several commands that each append a part.';
+  'Long commands are rejected: keep each below 20 KB and 150 single quotes, and prefer double quotes in scripts. Build a longer script under $TMPDIR with several commands that each append a part.';
 
 /** The browser that works in the sandbox. The full Chromium needs a Unix socket. */
 const BROWSER =

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { sandboxLimits } from '#prompts/passages.ts';
 import { claudeCode } from '#work/executors/agent-cli/claude-code/client.ts';
 import type { AgentClient, Environment } from '#work/executors/agent-cli/client.ts';
 import { createClientExecutor } from '#work/executors/agent-cli/executor.ts';
@@ -213,6 +214,13 @@ describe.each([CLIENTS.claude, CLIENTS.gemini, CLIENTS.openCode])('$client.title
     expect(existsSync(join(checkout, '.git/refs/heads/made'))).toBe(true);
     expect(`${read('variables')}\n${read('others')}`).not.toMatch(/^(ANTHROPIC|GEMINI|OPENAI)_API_KEY=/m);
   });
+});
+
+test('Claude Code runs a command of the size that agents are told is safe', async () => {
+  const { confinement, execute, read } = await setUp(CLIENTS.claude, 'auto');
+  const [, kilobytes, quotes] = /below (\d+) KB and (\d+) single quotes/.exec(sandboxLimits({})).map(Number);
+  await execute([`echo ${"'a'".repeat(quotes / 2)}${'b'.repeat(kilobytes * 1000)} >long`], { confinement });
+  expect(read('long')).toHaveLength(quotes / 2 + kilobytes * 1000);
 });
 
 test("the hooks of Claude Code cannot delete the user's files, keep their logins and logs, and still deny", async () => {
