@@ -54,6 +54,10 @@ export function openRunDisplay({ fetchStatus, items, quiet, ...origin }: Display
     if (screen === undefined) process.stderr.write(asLines(lines));
     else screen.print(lines);
   };
+  /** A log must say which run it belongs to, and the closing message of a backlog, unlike a report, does not. */
+  const nameRun = (runId: string): void => {
+    if (screen === undefined && !quiet && items?.length) process.stdout.write(`run ${runId}: started\n`);
+  };
   const pollStatus = async (): Promise<void> => {
     const { nodes = [] } = (await fetchStatus()) ?? {};
     progress.setNodes(nodes.map(({ id, role, lag }) => ({ id, role, lag })));
@@ -70,7 +74,7 @@ export function openRunDisplay({ fetchStatus, items, quiet, ...origin }: Display
           statusTimer = setInterval(() => void pollStatus(), STATUS_INTERVAL_MS);
         return;
       case 'started':
-        return;
+        return nameRun(event.runId);
       case 'notice':
         return show(progress.take(event.notice).map((one) => (isVerbatim(one) ? one : withItemNamesIn(one, items))));
       case 'tasks':
