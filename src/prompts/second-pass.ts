@@ -78,7 +78,7 @@ export function passResultRules({ isStructured }: { readonly isStructured?: bool
     `Report each further problem or behavior change that you have shown, repaired or not, ${where('findings', 'FINDING: <JSON object>')}, with ${FINDING}.`,
     FINDING_SUBJECT,
     'Answers and findings count when you first report the task as done, so give all of them then, also after a question.',
-    `Name any checks of the project that you could not run, such as its linter, and any uses of the change that you have not tried, in a few words for the project's users, ${where('notSearched', 'NOT SEARCHED: <text>')}.`,
+    `Name any checks of the project that you could not run and that the verification command does not run either, and any uses of the change that you have not tried, in a few words for the project's users, ${where('notSearched', 'NOT SEARCHED: <text>')}.`,
   ];
 }
 
