@@ -5,7 +5,8 @@ import { plain } from '#base/shell/plain-text.ts';
 import { counted, shortened } from '#base/values/text.ts';
 import type { GoalJson } from '#domain/goal/goal.ts';
 import { isFixedItem } from '#domain/item/fixed.ts';
-import { itemState } from '#domain/item/item-state.ts';
+import type { TestProof } from '#domain/item/item.ts';
+import { hasState, itemState } from '#domain/item/item-state.ts';
 import { type DescribedPull, writeItemMessage } from '#views/closing/item-message.ts';
 import { type MessageContext, writeClosingMessage } from '#views/closing/message.ts';
 import type { IssueRow } from '#views/closing/table.ts';
@@ -19,6 +20,14 @@ import { foldedBlock, headedBlock, type Room } from './blocks.ts';
 import { markdownProse } from './text.ts';
 
 const TABLE_HEAD = ['| issue | commit | change | note |', '|---|---|---|---|'];
+/** The note of a done item in the folded table, where a reviewer looks up one issue. */
+const PROOF_NOTES: Readonly<Record<TestProof['outcome'], string>> = {
+  'fail-without': 'tests fail without it',
+  'pass-without': 'tests pass without it',
+  'not-run': 'tests did not run',
+  absent: 'no tests',
+  inconclusive: 'unknown whether tests fail without it',
+};
 const MAX_CHANGE_CHARS = 160;
 /** The longest subject in a title, for which GitHub allows 256 characters. */
 const MAX_SUBJECT_CHARS = 200;
@@ -43,7 +52,7 @@ export function describeBacklog(
   // A merged pull request has closed its issues, and the maintainer may have reopened them since.
   const wasMerged = tasks.some(({ mergedIn }) => mergedIn);
   const rows = [
-    ...table.map((row) => toTableRow(row, { goal, markup, wasMerged })),
+    ...table.map((row) => toTableRow(pull ? row : withProofNote(row), { goal, markup, wasMerged })),
     ...otherCommits.map(({ id, subject }) => ({
       closes: undefined,
       text: `|  | ${id} | ${markdownProse(subject, MAX_CHANGE_CHARS, 'cell')} |  |`,
@@ -70,6 +79,11 @@ export function itemTitleOf({ messages }: DescribedPull): string {
   if (others.length > 0 && subjects.join('; ').length <= MAX_SUBJECT_CHARS) return subjects.join('; ');
   const subject = shortened(first, MAX_SUBJECT_CHARS);
   return others.length === 0 ? subject : `${subject}, and ${counted(others.length, 'more commit')}`;
+}
+
+function withProofNote(row: IssueRow): IssueRow {
+  const { item } = row;
+  return hasState(item, 'done') && item.tests ? { ...row, reason: PROOF_NOTES[item.tests.outcome] } : row;
 }
 
 function toTableRow(
