@@ -1,6 +1,6 @@
 /** The rows of a closing message that come from the commits themselves: breaking changes, and changed expectations of tests. */
 
-import { clip, joinWithAnd, listText, measureCommonEnds, shortened } from '#base/values/text.ts';
+import { clip, counted, joinWithAnd, listText, measureCommonEnds, shortened } from '#base/values/text.ts';
 import { listMergedCommits } from '#domain/item/division.ts';
 import type { ItemJson } from '#domain/item/item.ts';
 import { hasState } from '#domain/item/item-state.ts';
@@ -15,8 +15,9 @@ export interface ShownCommit extends CommitFacts {
   readonly items: readonly ItemJson[];
 }
 
-/** The most changes of one file that a row shows, and the most characters of each side. */
+/** The most changes of a commit that are all shown, the number of examples if it has more, and the most characters of each side. */
 const MAX_CHANGES = 4;
+const EXAMPLES = 2;
 const MAX_LINE_CHARS = 80;
 /** The characters of a longer line that are shown before its first difference. */
 const LEAD_CHARS = 40;
@@ -68,30 +69,44 @@ export function listBreakingRows(commits: readonly ShownCommit[], markup: ItemMa
   );
 }
 
-/** One row for each commit and test file. Its `text` begins with the file, and its `name` is that of the commit's items. */
+/**
+ * One row for each commit and test file, or one with examples for a commit with many changes. Its `text` begins with the file, and its
+ * `name` is that of the commit's items.
+ */
 export function listExpectations(
   commits: readonly ShownCommit[],
   markup: ItemMarkup,
 ): readonly (CommitRow & { readonly name: string })[] {
-  return commits.flatMap((commit) =>
-    [...Map.groupBy(commit.testChanges, ({ file }) => file)].map(([file, changes]) => ({
-      items: commit.items.map(({ id }) => id),
+  return commits.flatMap((commit) => {
+    const { items, testChanges: all } = commit;
+    const shown = all.length > MAX_CHANGES ? chooseExamples(all) : all;
+    const others = all.filter((change) => !shown.includes(change));
+    const files = counted(new Set(others.map(({ file }) => file)).size, 'file');
+    const rest = others.length === 0 ? '' : `; and ${others.length} more, in ${files}`;
+    return [...Map.groupBy(shown, ({ file }) => file)].map(([file, changes]) => ({
+      items: items.map(({ id }) => id),
       name: nameCommit(commit, markup),
-      text: `${markup.code(file)}: ${describeChanges(changes, markup)}.`,
-    })),
-  );
+      text: `${markup.code(file)}: ${describeChanges(changes, markup)}${rest}.`,
+    }));
+  });
 }
 
-/** The first changes of a file. Lines with the same fate share a clause. */
+/** The shortest changes of the file that has the most. That file usually tests the subject of the commit, and short lines need no cut. */
+function chooseExamples(changes: readonly TestChange[]): readonly TestChange[] {
+  const [most = []] = [...Map.groupBy(changes, ({ file }) => file).values()].sort((a, b) => b.length - a.length);
+  const width = (change: TestChange): number => ('before' in change ? change.before.length : 0);
+  return most.toSorted((a, b) => width(a) - width(b)).slice(0, EXAMPLES);
+}
+
+/** Lines with the same fate share a clause. */
 function describeChanges(changes: readonly TestChange[], markup: ItemMarkup): string {
-  const groups = Map.groupBy(changes.slice(0, MAX_CHANGES), (change) => describeFate(change, markup));
-  const clauses = [...groups].map(([fate, some]) => {
+  const clauses = [...Map.groupBy(changes, (change) => describeFate(change, markup))].map(([fate, some]) => {
     const lines = some.flatMap((change) =>
       change.kind === 'rewritten' ? [] : markup.code(excerptOf(change.before, 'after' in change ? change.after : '')),
     );
     return `${joinWithAnd([...new Set(lines)])} ${fate}`.trim();
   });
-  return [...clauses, ...(changes.length > MAX_CHANGES ? [`and ${changes.length - MAX_CHANGES} more`] : [])].join('; ');
+  return clauses.join('; ');
 }
 
 /** One row for each task that has changed tests in a way that its `commits` do not show, as in a file that has source too. */
@@ -145,5 +160,7 @@ function describeFate(change: TestChange, { code }: ItemMarkup): string {
 function excerptOf(line: string, other: string): string {
   const isLong = Math.max(line.length, other.length) > MAX_LINE_CHARS;
   const skipped = isLong ? clip(line, Math.max(0, measureCommonEnds(line, other).start - LEAD_CHARS)).length : 0;
-  return shortened(`${skipped > 0 ? '…' : ''}${line.slice(skipped)}`, MAX_LINE_CHARS);
+  // The excerpt does not begin with the end of a word, unless that is half of its lead.
+  const rest = skipped === 0 ? line : `…${line.slice(skipped).replace(/^\w{1,20}\b/, '')}`;
+  return shortened(rest, MAX_LINE_CHARS);
 }

@@ -56,26 +56,30 @@ export function writeRiskSections(
   { commits, facts, others = [], remarks, report, unrunScripts }: Sources,
   markup: ItemMarkup,
 ): { readonly sections: readonly Section[]; readonly notes: readonly string[] } {
-  const format = (row: RemarkRow): string =>
-    formatRemark(
-      row,
-      report.items.map(({ item }) => item),
-      markup,
-    );
+  const format = (row: RemarkRow, names?: string): string => {
+    const own = report.items.flatMap(({ item }) => (row.items.includes(item.id) ? item : []));
+    return formatRemark(row, { own, names: names ?? markup.items(own) }, markup);
+  };
+  const breaking = listBreakingRows(commits, markup).map((row): PlacedRow => ({ ...row, subject: 'breaking' }));
+  const below = new Map<PlacedRow, string[]>();
+  const placed = remarks.rows.flatMap((row): readonly PlacedRow[] => {
+    // What else changes with a breaking commit stands below it, without the names of its items.
+    const above = row.topic === 'change' ? findRowOf(row.items, breaking) : undefined;
+    if (above === undefined) return [{ subject: row.topic, text: format(row), items: row.items }];
+    below.getOrInsert(above, []).push(format(row, ''));
+    return [];
+  });
   const rows: PlacedRow[] = [
     ...others,
-    ...listBreakingRows(commits, markup).map((row) => ({ ...row, subject: 'breaking' as const })),
-    ...remarks.rows.map((row) => ({ subject: row.topic, text: format(row), items: row.items })),
+    ...breaking,
+    ...placed,
     ...facts.flatMap((fact) => placeFact(fact, markup) ?? []),
     ...listUnshownTests(facts, commits, markup).map((text) => ({ subject: 'tests' as const, text })),
   ];
-  const below = new Map<PlacedRow, string[]>();
   const releaseNotes = rows.filter(({ subject }) => subject === 'breaking' || subject === 'change');
   for (const { items, name, text } of listExpectations(commits, markup)) {
-    const note = releaseNotes.find(
-      (row) => row.items?.length === items.length && row.items.every((id) => items.includes(id)),
-    );
-    if (note === undefined || items.length === 0) rows.push({ subject: 'tests', text: `${name}, in ${text}` });
+    const note = findRowOf(items, releaseNotes);
+    if (note === undefined) rows.push({ subject: 'tests', text: `${name}, in ${text}` });
     else below.getOrInsert(note, []).push(`Changed in ${text}`);
   }
   const about = (subject: PlacedRow['subject']): readonly ReportRow[] =>
@@ -90,22 +94,30 @@ export function writeRiskSections(
     }));
   const { line, minor } = describeUnchecked(facts, { ...remarks, scripts: unrunScripts }, markup);
   const sections = Object.entries(SECTIONS).map(([heading, subjects]): Section => [heading, subjects.flatMap(about)]);
-  return { sections: [...sections, ['', line === undefined ? [] : [line]]], notes: minor.map(format) };
+  return { sections: [...sections, ['', line === undefined ? [] : [line]]], notes: minor.map((row) => format(row)) };
 }
 
+/** The first of `rows` that is about exactly these `items`. Undefined if there are no items. */
+function findRowOf(items: readonly string[], rows: readonly PlacedRow[]): PlacedRow | undefined {
+  const isSame = ({ items: own = [] }: PlacedRow) =>
+    own.length === items.length && own.every((id) => items.includes(id));
+  return items.length === 0 ? undefined : rows.find(isSame);
+}
+
+/** `own` are the items of the remark, and `names` is what its row calls them. */
 function formatRemark(
   { isSuspected, items: ids, text, topic }: RemarkRow,
-  items: readonly ItemJson[],
+  { names, own }: { readonly names: string; readonly own: readonly ItemJson[] },
   markup: ItemMarkup,
 ): string {
-  const own = items.filter(({ id }) => ids.includes(id));
-  const subject = nameSubject(topic, markup.items(own));
+  const subject = nameSubject(topic, names);
   const isUnfinished = own.length > 0 && own.every((item) => hasState(item, 'pending'));
   const doubt = subject === '' ? 'Suspected' : 'suspected';
   const marks = [...(isSuspected ? [doubt] : []), ...(isUnfinished ? ['in unfinished work'] : [])].join(', ');
   const lead = subject === '' ? marks : subject + (marks && ` (${marks})`);
   // Agents are asked to name the item in their text.
-  const words = text.replace(/^([\w.-]+): /, (start, id) => (lead !== '' && ids.includes(id) ? '' : start));
+  const isNamed = lead !== '' || topic === 'change';
+  const words = text.replace(/^([\w.-]+): /, (start, id) => (isNamed && ids.includes(id) ? '' : start));
   return `${lead && `${lead}: `}${markup.text(words)}`;
 }
 

@@ -89,8 +89,8 @@ const GIT = {
 };
 
 /** A night with every kind of row. `author` changes the task that has done its items. */
-function night(author = {}) {
-  const log = checked([CONCERNS[0], '[regression, low] i2: `total([])` threw.']);
+function night(author = {}, concerns = []) {
+  const log = checked([CONCERNS[0], '[regression, low] i2: `total([])` threw.', ...concerns]);
   const { goal, ...run } = log.run('r');
   const [one, two, ...others] = goal.items;
   const done = [one, two].map((item, at) => ({
@@ -200,6 +200,22 @@ test('an edit of tests whose earlier versions still pass is no changed expectati
   expect(printed(night({ evidence }))).not.toContain('test.js');
   const holds = [{ kind: 'weakened', text: 'an assertion is looser' }];
   expect(printed(night({ evidence: { ...evidence, holds } }))).toContain('b.test.js');
+});
+
+test('a commit with many changed expectations shows the two shortest of its main file, and counts the rest', () => {
+  const change = (file, size) => ({ kind: 'replaced', file, before: `is(${size})`, after: `is(-${size})` });
+  const testChanges = [change('a.test.js', 1), ...[4444, 22, 333, 55555].map((size) => change('b.test.js', size))];
+  const commits = new Map([[TWO, { ...GIT.commits.get(TWO), testChanges }]]);
+  expect(printed(night(), { ...GIT, commits })).toContain(
+    '#2, in `b.test.js`: `is(22)` is now `is(-22)`; `is(333)` is now `is(-333)`; and 3 more, in 2',
+  );
+});
+
+test('a change of behavior stands below the breaking commit of its issue, and has its own row otherwise', () => {
+  const concerns = ['i1: Codes lose their case.', 'i2: Sums grow.'].map((text) => `[behavior-change, medium] ${text}`);
+  expect(printed(night({}, concerns))).toMatch(
+    /\(breaking\): codes are lower case\n {4}Codes lose their case\.\n {4}Changed in .*\n {2}- #2: Sums grow/,
+  );
 });
 
 test('changed tests that git does not show are named', () => {
@@ -329,6 +345,12 @@ test.each([
   const log = checked([], { i3: { outcome: { is: 'open', reason: asked } } });
   expect(listsOf(log)['Questions for you']).toEqual([`#3 (Title of #3): ${shown}`]);
   expect(bodyFor(log)).toContain(`**open** ${asked}`);
+});
+
+test('the table of a description says what the tests of each done issue prove', () => {
+  const { run, tasks } = night();
+  const body = bodyOf({ goal: run.goal, run, tasks, verify: [] }, 'acme/app', '');
+  expect(body).toMatch(/^\| Closes #1 .*\| tests fail without it \|\n\| Closes #2 .*\| no tests \|$/m);
 });
 
 test('a description only counts older risks, and has none of our bookkeeping', () => {
