@@ -50,7 +50,7 @@ export function listChecks(
   return [
     ...verified.map((group) => `${markup.code(commandText(group.command))} passes${besides}${describeCounts(group)}.`),
     ...describeProofs(done, markup),
-    ...(isConfirmed ? ['An agent that wrote none of the code has tried each finished issue, and found it met.'] : []),
+    ...(isConfirmed ? ['An agent that wrote none of the code has tried each finished issue, and accepted it.'] : []),
   ];
 }
 

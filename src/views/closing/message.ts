@@ -68,7 +68,7 @@ export function writeClosingMessage(report: Report, context: MessageContext, giv
     lastLists: toLists([
       ['', describeSharing(report, markup)],
       ['How it was checked', listChecks(report, git.scripts.run, markup)],
-      ['Found and repaired', listRepairs(report, markup)],
+      ['Faults that the work no longer has', listRepairs(report, markup)],
       ['', [`${cost}${more}: ${markup.command(`raft-manager runs show ${runId}`)}`]],
     ]),
     notes,

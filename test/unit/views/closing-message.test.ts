@@ -165,9 +165,9 @@ test('the message has the questions, the risks and the work, in 100 columns and 
       - \`npm test\` passes, including \`build\`: 9 tests.
       - The tests for #1 fail without the change.
       - There are no tests for #2.
-      - An agent that wrote none of the code has tried each finished issue, and found it met.
+      - An agent that wrote none of the code has tried each finished issue, and accepted it.
 
-    Found and repaired
+    Faults that the work no longer has
       - #2: \`total([])\` threw.
 
     Details: raft-manager runs show plan-0110-0601-096822
