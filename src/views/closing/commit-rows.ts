@@ -91,11 +91,26 @@ export function listExpectations(
   });
 }
 
-/** The shortest changes of the file that has the most. That file usually tests the subject of the commit, and short lines need no cut. */
+/**
+ * One change for each of the most frequent edits in the file with the most changes, which usually tests the subject of the commit.
+ * Shorter lines are preferred, because they need no cut.
+ */
 function chooseExamples(changes: readonly TestChange[]): readonly TestChange[] {
-  const [most = []] = [...Map.groupBy(changes, ({ file }) => file).values()].sort((a, b) => b.length - a.length);
+  const group = (some: readonly TestChange[], keyOf: (change: TestChange) => string) =>
+    [...Map.groupBy(some, keyOf).values()].sort((a, b) => b.length - a.length);
   const width = (change: TestChange): number => ('before' in change ? change.before.length : 0);
-  return most.toSorted((a, b) => width(a) - width(b)).slice(0, EXAMPLES);
+  const [inFile = []] = group(changes, ({ file }) => file);
+  const shortestFirst = inFile.toSorted((a, b) => width(a) - width(b));
+  return group(shortestFirst, editOf)
+    .flatMap((some) => some.slice(0, 1))
+    .slice(0, EXAMPLES);
+}
+
+/** What a change has done, without the text that has stayed the same. */
+function editOf(change: TestChange): string {
+  if (change.kind !== 'replaced') return change.kind;
+  const { end, start } = measureCommonEnds(change.before, change.after);
+  return [change.before, change.after].map((line) => line.slice(start, line.length - end)).join('\n');
 }
 
 /** Lines with the same fate share a clause. */

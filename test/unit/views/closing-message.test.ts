@@ -202,12 +202,17 @@ test('an edit of tests whose earlier versions still pass is no changed expectati
   expect(printed(night({ evidence: { ...evidence, holds } }))).toContain('b.test.js');
 });
 
-test('a commit with many changed expectations shows the two shortest of its main file, and counts the rest', () => {
-  const change = (file, size) => ({ kind: 'replaced', file, before: `is(${size})`, after: `is(-${size})` });
-  const testChanges = [change('a.test.js', 1), ...[4444, 22, 333, 55555].map((size) => change('b.test.js', size))];
+test('a commit with many changed expectations shows the two most frequent edits of its main file, and counts the rest', () => {
+  const change = (file, before, after) => ({ kind: 'replaced', file, before, after });
+  const testChanges = [
+    change('a.test.js', 'x(1)', 'x(2)'),
+    ...['long(5)', 'n(5)'].map((line) => change('b.test.js', line, line.replace('5', '6'))),
+    ...['size(12)', 'max(12)', 'limit(12)'].map((line) => change('b.test.js', line, line.replace('12', '34'))),
+    change('b.test.js', '7', '8'),
+  ];
   const commits = new Map([[TWO, { ...GIT.commits.get(TWO), testChanges }]]);
   expect(printed(night(), { ...GIT, commits })).toContain(
-    '#2, in `b.test.js`: `is(22)` is now `is(-22)`; `is(333)` is now `is(-333)`; and 3 more, in 2',
+    '#2, in `b.test.js`: `max(12)` is now `max(34)`; `n(5)` is now `n(6)`; and 5 more, in 2 files.',
   );
 });
 
