@@ -58,7 +58,7 @@ test.each([
   const ended = await print('plan', ...source, ...flags, '--run', '--yes');
   expect(ended).toMatch(/- #103: Paint \(open: The color of #101\?\).*1 needs you.*- #103 \(Paint\)/s);
   const { run } = await backlog.show();
-  expect(ended).toContain(`\nrun ${run.id}: started\n`);
+  expect(ended).toContain(`\nrun ${run.id}: running\n`);
   expect(await print('runs', 'show')).toMatch(/\[duplicate of #101\] #104: Welcome/);
   expect(await print('status')).toContain('1 open item: #103');
   expect(await print('task', 'show', 'greet')).toContain('#101 prints a line');

@@ -56,7 +56,7 @@ export function openRunDisplay({ fetchStatus, items, quiet, ...origin }: Display
   };
   /** A log must say which run it belongs to, and the closing message of a backlog, unlike a report, does not. */
   const nameRun = (runId: string): void => {
-    if (screen === undefined && !quiet && items?.length) process.stdout.write(`run ${runId}: started\n`);
+    if (screen === undefined && !quiet && items?.length) process.stdout.write(`run ${runId}: running\n`);
   };
   const pollStatus = async (): Promise<void> => {
     const { nodes = [] } = (await fetchStatus()) ?? {};
